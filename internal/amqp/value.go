@@ -20,7 +20,13 @@ func Int(value any) (n int64, ok bool) {
 }
 
 // Equal compares two values. The widths of numbers do not count, and bytes equal their string.
-func Equal(a, b any) bool { return reflect.DeepEqual(widen(a), widen(b)) }
+func Equal(a, b any) bool {
+	if raw, ok := a.([]byte); ok { // it may be large, so it is not copied
+		text, ok := widen(b).(string)
+		return ok && string(raw) == text
+	}
+	return reflect.DeepEqual(widen(a), widen(b))
+}
 
 func widen(value any) any {
 	if n, ok := Int(value); ok {

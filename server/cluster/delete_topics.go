@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
+
+	"balsa/server/internal/owner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,7 +52,11 @@ func (img *Image) topicDeletion(t *Topic) []Record {
 		return append(records, img.deleteSchedules(t.Name)...)
 	}
 	group := resource{scope: ScopeGroup, group: t.Name, set: img.GroupConfigs[t.Name]}
-	return slices.Concat(records, group.changes(nil), ownerRecords(t.Name, img.Owners[t.Name], nil))
+	owners := maps.Clone(img.Owners[t.Name]) // its holds on other topics last as long as the group
+	maps.DeleteFunc(owners, func(key owner.Key, _ owner.Owner) bool {
+		return key.Topic == t.Name || key.Kind == owner.Route || key.Kind == owner.Schedule
+	})
+	return slices.Concat(records, group.changes(nil), ownerRecords(t.Name, img.Owners[t.Name], owners))
 }
 
 // countDeletes counts the occurrences of each topic in the request, by name or id.

@@ -45,6 +45,7 @@ const (
 	Workers       = 35 // lists the clients of a broker that work for some share groups
 
 	Replies = 40 // passes direct replies of AMQP to their requesters
+	Holders = 41 // tells whether a connection or a consumer of AMQP still exists
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -94,6 +95,7 @@ var services = [...]rules{
 	Workers:       {"Workers", time.Second, lists, liveProcess},
 
 	Replies: {"Replies", 5 * time.Second, lists, fenced},
+	Holders: {"Holders", time.Second, small, liveProcess},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the
@@ -101,7 +103,7 @@ var services = [...]rules{
 func MayRelay(number uint8) bool {
 	switch number % enveloped {
 	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
-		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies:
+		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders:
 		return true
 	}
 	return false

@@ -64,6 +64,7 @@ func (b *Binding) Fields(f *wire.Fields) {
 	flagFields(f, &b.ToExchange)
 	tableFields(f, &b.Arguments)
 	b.Owner.fields(f)
+	b.Previous.fields(f)
 }
 
 // Fields implements wire.Message.

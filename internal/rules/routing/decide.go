@@ -157,14 +157,24 @@ func (p *planner) remove(e Entry) bool {
 	return found
 }
 
-// successor returns the owner of an entry that is declared again. The latest user takes over, so a
-// program that gets a new user keeps its routes when the old user is deleted.
-func (p *planner) successor(current Owner) Owner {
-	next := p.Entry.owner()
-	if p.Verb == SetPolicy || p.Verb == Declare && !current.Super && (next.User != current.User || current.Deleted) {
+// successor returns the owner of an entry that is declared again. The latest user who declares its
+// link takes over. So a program that gets a new user keeps its routes when the old user is deleted.
+// A link to the default exchange keeps a living owner, because it reaches all of that user's queues.
+func (p *planner) successor(entry Entry) Owner {
+	current, next := entry.owner(), p.Entry.owner()
+	link, declares := LinkOf(p.Entry)
+	if p.Verb == Verify || !declares || current.Super {
+		return current
+	}
+	if current.Deleted || next.User != current.User && link.To.Name != "" {
 		return next
 	}
 	return current
+}
+
+// changesPolicy says whether the operation replaces a policy by another one.
+func (p *planner) changesPolicy(current, next amqp.Table) bool {
+	return p.Verb == SetPolicy && !bytes.Equal(current.Sorted().Encode(), next.Sorted().Encode())
 }
 
 func (p *planner) exchange(e *Exchange) *amqp.Error {
@@ -193,10 +203,8 @@ func (p *planner) exchange(e *Exchange) *amqp.Error {
 		return err
 	}
 	p.put(edited(current, func(next *Exchange) {
-		if p.Verb == SetPolicy {
+		if next.Owner = p.successor(current); p.changesPolicy(current.Policy, e.Policy) {
 			next.Policy, next.Owner = e.Policy, e.Owner
-		} else if _, routes := e.Alternate(); routes {
-			next.Owner = p.successor(next.Owner)
 		}
 	}))
 	return nil
@@ -258,10 +266,8 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 		return cmp.Or(q.check(), q.differsFrom(plain))
 	}
 	next := edited(current, func(next *Queue) {
-		if p.Verb == SetPolicy {
+		if next.Owner = p.successor(current); p.changesPolicy(current.Policy, q.Policy) {
 			next.Policy, next.Owner = q.Policy, q.Owner
-		} else if _, _, routes := q.DeadLetterExchange(); routes {
-			next.Owner = p.successor(next.Owner)
 		}
 	})
 	if err := cmp.Or(checkArguments(q.Name.AsQueue(), nil, q.Arguments), q.differsFrom(current), next.check()); err != nil {
@@ -320,11 +326,14 @@ func (p *planner) binding(b *Binding) *amqp.Error {
 	}
 	switch current := at[*Binding](p.Topology, b.key()); {
 	case current != nil:
-		p.put(current.withOwner(p.successor(current.Owner)))
+		next := p.successor(current)
+		if next != current.Owner && (next.User != current.Previous.User || current.Previous.Deleted) {
+			p.put(edited(current, func(b *Binding) { b.Owner, b.Previous = next, b.Owner }))
+		}
 	case p.Verb == Verify:
 		return amqp.Errorf(amqp.NotFound, "no binding of '%s' to %s", b.Destination, b.Source.AsExchange())
 	default:
-		p.put(b)
+		p.put(edited(b, func(b *Binding) { b.Previous = Owner{} }))
 	}
 	return nil
 }

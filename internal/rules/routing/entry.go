@@ -80,6 +80,9 @@ type Binding struct {
 	Key         string
 	Arguments   amqp.Table
 	Owner       Owner
+	// Previous was the owner before. Its rights suffice too, so a user who repeats the binding does not
+	// end it by leaving.
+	Previous Owner
 }
 
 // Consumer is a subscription to a queue.

@@ -152,22 +152,26 @@ func delayIn(f amqp.Field) (ms int64) {
 // urgentAbove is the highest priority that is normal in a quorum queue.
 const urgentAbove = 4
 
-// WithPriority returns the record of a message for one queue. numeric says whether that queue has
-// queue.max.priority, and q is its declaration or nil. A classic queue without x-max-priority
-// ignores priorities. Other queues have two, as quorum queues do.
-func (m *Message) WithPriority(r kgo.Record, q *Queue, numeric bool) kgo.Record {
+// PriorityIn returns the priority.Header of the message in a queue, or "". q is the queue's declaration
+// or nil, and configs are those of its topic. A classic queue without x-max-priority ignores
+// priorities. Other queues without it have two, as quorum queues do.
+func (m *Message) PriorityIn(q *Queue, configs map[string]string) string {
 	text := m.Properties.Get(amqp.Priority)
-	if text == "" || text == "0" {
-		return r
+	if configs[queueing.ConfigMaxPriority] != "" {
+		return text
 	}
-	if !numeric {
-		if n, _ := strconv.Atoi(text); n <= urgentAbove || q != nil && !q.Quorum() {
-			return r
-		}
-		text = priority.High.String()
+	if n, _ := strconv.Atoi(text); n > urgentAbove && (q == nil || q.Quorum()) {
+		return priority.High.String()
 	}
-	r.Headers = append(slices.Clip(r.Headers), kgo.RecordHeader{Key: priority.Header, Value: []byte(text)})
-	return r
+	return ""
+}
+
+// WithPriority returns a copy of a record with the result of PriorityIn.
+func WithPriority(r kgo.Record, level string) *kgo.Record {
+	if level != "" {
+		r.Headers = append(slices.Clip(r.Headers), kgo.RecordHeader{Key: priority.Header, Value: []byte(level)})
+	}
+	return &r
 }
 
 // maxTypedBytes bounds a typedHeader that is read. Any producer can write that header.

@@ -114,23 +114,26 @@ func neededFor(op Operation) (needed []Right) {
 type Link struct {
 	From, To Name
 	Owner    Owner
+	Previous Owner // see Binding
 }
+
+func (b *Binding) link() Link { return Link{b.Source, b.Target(), b.Owner, b.Previous} }
 
 // LinkOf returns the link of a binding, an alternate exchange or a dead-letter exchange. To has no
 // name if that is the default exchange, and each message names its queue.
 func LinkOf(entry Entry) (_ Link, ok bool) {
 	switch e := entry.(type) {
 	case *Binding:
-		return Link{e.Source, e.Target(), e.Owner}, true
+		return e.link(), true
 	case *Exchange:
 		to, ok := e.Alternate()
-		return Link{e.Name, to, e.Owner}, ok
+		return Link{From: e.Name, To: to, Owner: e.Owner}, ok
 	case *Queue:
 		to, routingKey, ok := e.DeadLetterExchange()
 		if to.Name == "" && routingKey != nil {
 			to.Name = *routingKey
 		}
-		return Link{e.Name, to, e.Owner}, ok
+		return Link{From: e.Name, To: to, Owner: e.Owner}, ok
 	}
 	return Link{}, false
 }

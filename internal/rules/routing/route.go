@@ -19,8 +19,8 @@ type Route struct {
 	Queues []string
 	// Delayed says that the message has passed an exchange of the type Delayed.
 	Delayed bool
-	// Dormant has the links that would have taken the message, if their owners had the rights.
-	Dormant []Link
+	// Dormant is a link that would have taken the message, if its owner had the rights; nil: none.
+	Dormant *Link
 }
 
 // router routes one message.
@@ -46,7 +46,7 @@ func (t Topology) Route(e *Exchange, m *Message, keys []string, allowed func(Lin
 	} else {
 		r.visit(e)
 	}
-	for i := 0; i < len(r.pending); i++ {
+	for i := 0; i < len(r.pending) && r.step(); i++ {
 		r.visit(r.pending[i])
 	}
 	if r.steps > maxSteps {
@@ -73,25 +73,28 @@ func (r *router) visit(e *Exchange) {
 				return
 			}
 			if kind != Headers || r.matchesHeaders(b.Arguments) {
-				matched = r.follow(Link{b.Source, b.Target(), b.Owner}, b.ToExchange) || matched
+				matched = r.follow(b.link(), b.ToExchange) || matched
 			}
 		}
 	}
 	switch alternate, ok := e.Alternate(); {
 	case matched || !ok:
 	case alternate.Name != "":
-		r.follow(Link{e.Name, alternate, e.Owner}, true)
+		r.follow(Link{From: e.Name, To: alternate, Owner: e.Owner}, true)
 	default:
 		for _, queue := range r.keys {
-			r.follow(Link{e.Name, e.Name.Sibling(queue), e.Owner}, false)
+			r.follow(Link{From: e.Name, To: e.Name.Sibling(queue), Owner: e.Owner}, false)
 		}
 	}
 }
 
 // follow passes the message along a link. It returns false if the link is dormant.
 func (r *router) follow(l Link, toExchange bool) bool {
+	if !r.step() {
+		return false
+	}
 	if r.allowed != nil && !r.allowed(l) {
-		r.Dormant = append(r.Dormant, l)
+		r.Dormant = new(l)
 		return false
 	}
 	if !toExchange {
@@ -113,6 +116,9 @@ func (r *router) prefixes(root key, kind string) (all []key) {
 		return []key{root}
 	}
 	for _, routingKey := range r.keys {
+		if !r.step() {
+			return nil
+		}
 		if kind == Direct {
 			all = append(all, slices.Clip(root).withWords(routingKey))
 			continue

@@ -195,10 +195,20 @@ func (t Topology) Active(c *Consumer) bool {
 
 // Disown returns the changes that mark deleted users wherever they are owners.
 func (t Topology) Disown(deleted map[acl.Principal]bool) (changes []Change) {
+	mark := func(o Owner) Owner {
+		o.Deleted = o.Deleted || deleted[o.User] && !o.Super
+		return o
+	}
 	for e := range t.All() {
-		if o := e.owner(); deleted[o.User] && !o.Super && !o.Deleted {
-			o.Deleted = true
-			changes = append(changes, Change{Entry: e.withOwner(o)})
+		next := e
+		if o := mark(e.owner()); o != e.owner() {
+			next = e.withOwner(o)
+		}
+		if b, ok := next.(*Binding); ok && mark(b.Previous) != b.Previous {
+			next = edited(b, func(b *Binding) { b.Previous = mark(b.Previous) })
+		}
+		if next != e {
+			changes = append(changes, Change{Entry: next})
 		}
 	}
 	return changes

@@ -21,8 +21,8 @@ type channel struct {
 	lastQueue    string // the queue that an empty name stands for
 	prefetch     int    // of new consumers
 	tx           *transaction
-	getter       receiver // for basic.get
-	replyAddress string   // for direct replies; empty: it consumes none
+	getter       getter
+	replyAddress string // for direct replies; empty: it consumes none
 
 	// Guarded by conn.mu:
 	busy      bool      // there is an executor
@@ -37,11 +37,13 @@ type channel struct {
 	renewal   *time.Timer // nil: it holds no locks
 }
 
-// command is work for the executor of a channel: a client's method, or else a function.
+// command is work for the executor of a channel: a client's method, a fault in its frames, or a
+// function.
 type command struct {
 	method     amqp.Method
 	id         amqp.MethodID
 	publishing *publishing
+	fault      *amqp.Error
 	run        func()
 	bytes      int // reserved for it
 }
@@ -122,13 +124,13 @@ func (ch *channel) execute(cmd command) {
 	_, closes := cmd.method.(*amqp.ChannelClose)
 	ignored := ch.released || ch.failure != nil
 	c.mu.Unlock()
-	var err *amqp.Error
+	err := cmd.fault
 	switch {
 	case cmd.run != nil:
 		cmd.run()
 	case closes:
 		ch.close()
-	case !ignored:
+	case !ignored && err == nil:
 		err = ch.dispatch(cmd)
 	}
 	c.mu.Lock()

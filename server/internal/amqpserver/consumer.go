@@ -124,8 +124,25 @@ func (c *consumer) run() {
 			return
 		}
 		rest, starved := c.deliver(messages, quorum)
+		needed := 0
+		if len(rest) > 0 {
+			needed = len(rest[0].Value)
+		}
+		clear(messages[:len(messages)-len(rest)])
 		if r.returnUnseen(conn, rest); starved || err != nil {
-			timers.Sleep(c.running, fetchPause)
+			c.awaitRoom(needed)
+		}
+	}
+}
+
+// awaitRoom pauses, and then waits until the output has room for a message of some size.
+func (c *consumer) awaitRoom(bytes int) {
+	for conn := c.channel.conn; timers.Sleep(c.running, fetchPause); conn.server.evictStalled() {
+		conn.mu.Lock()
+		room := conn.hasOutputRoom(bytes)
+		conn.mu.Unlock()
+		if room {
+			return
 		}
 	}
 }

@@ -1,21 +1,15 @@
 package amqpserver
 
 import (
-	"time"
-
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
 )
-
-// bodyTimeout is how long a client may take for a large body. Its memory is reserved meanwhile.
-const bodyTimeout = 5 * time.Minute
 
 // assembly puts a published message together from its frames.
 type assembly struct {
 	command // basic.publish; its method is nil between two messages
 
 	missing uint64 // bytes of the body; 0: the header is next
-	late    *time.Timer
 }
 
 // handleFrame handles a frame of the channel. Only the reader calls it.
@@ -34,9 +28,6 @@ func (ch *channel) handleFrame(f amqp.Frame, cmd *command) *amqp.Error {
 	if err != nil || a.missing > 0 {
 		return err
 	}
-	if a.late != nil {
-		a.late.Stop()
-	}
 	if a.publishing != nil {
 		ch.submit(a.command)
 	}
@@ -54,7 +45,7 @@ func (ch *channel) handleMethod(f amqp.Frame, cmd *command) *amqp.Error {
 		ch.forgetIfClosing()
 	default:
 		cmd.bytes = commandBytes + decodedRatio*len(f.Payload)
-		if err := ch.conn.reserve(cmd.bytes); err != nil {
+		if err := ch.conn.reserve(cmd.bytes, !isQuick(cmd.method)); err != nil {
 			return err
 		}
 		ch.submit(*cmd)
@@ -72,20 +63,16 @@ func (ch *channel) handleHeader(f amqp.Frame) (err *amqp.Error) {
 		return err
 	}
 	if a.missing > routing.MaxMessageBytes { // its body is skipped
-		ch.conn.mu.Lock()
-		defer ch.conn.mu.Unlock()
-		ch.failLater(failed("message size %d is larger than configured max size %d",
-			a.missing, routing.MaxMessageBytes), a.id)
+		ch.submit(command{id: a.id, fault: failed("message size %d is larger than configured max size %d",
+			a.missing, routing.MaxMessageBytes)})
 		return nil
 	}
 	p.bytes = commandBytes + decodedRatio*len(f.Payload) + int(a.missing)
-	if err := ch.conn.reserve(p.bytes); err != nil {
+	if err := ch.conn.reserve(p.bytes, true); err != nil {
 		return err
 	}
 	p.Body = make([]byte, 0, a.missing)
-	if a.publishing, a.bytes = p, p.bytes; p.bytes > freeBytes {
-		a.late = time.AfterFunc(bodyTimeout, ch.conn.cut)
-	}
+	a.publishing, a.bytes = p, p.bytes
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 )
@@ -41,14 +42,18 @@ type memory struct {
 	queued   int // the part of reserved that waits in channels
 	sending  int // messages in outboxes, once for each queue
 	counted  int // the part of output.unsent that is in Server.outbound
+
+	reservedSince time.Time // since when reserved is large and has hardly fallen; zero: it is small
 }
 
-// reserve takes memory for a command. It waits for room, and only the reader calls it.
-func (c *conn) reserve(bytes int) *amqp.Error {
+// reserve takes memory for a command. It waits for room, and only the reader calls it. A command
+// that may be answered also waits for room in the output.
+func (c *conn) reserve(bytes int, answered bool) *amqp.Error {
 	for waited := time.Duration(0); ; waited += roomPause {
-		if ok, err := c.tryReserve(bytes); ok || err != nil {
+		if ok, err := c.tryReserve(bytes, answered); ok || err != nil {
 			return err
 		}
+		c.server.evictStalled()
 		if waited >= roomTimeout || !timers.Sleep(c.alive, roomPause) {
 			if err := c.server.inbound.Check(c.user, int64(bytes)); err != nil {
 				return amqp.Errorf(amqp.ResourceError, "%v", err)
@@ -57,11 +62,11 @@ func (c *conn) reserve(bytes int) *amqp.Error {
 	}
 }
 
-func (c *conn) tryReserve(bytes int) (bool, *amqp.Error) {
+func (c *conn) tryReserve(bytes int, answered bool) (bool, *amqp.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	fits := func() bool { return c.reserved+bytes <= freeBytes || c.server.inbound.Fits(c.user, int64(bytes)) }
-	for !c.closing && (c.queued >= maxQueued || c.queued+c.sending > 0 && !fits() || !c.hasOutputRoom(0)) {
+	for !c.closing && (c.queued >= maxQueued || c.queued+c.sending > 0 && !fits() || answered && !c.hasOutputRoom(0)) {
 		c.progress.Wait()
 	}
 	if c.reserved+bytes > maxReserved {
@@ -77,8 +82,43 @@ func (c *conn) tryReserve(bytes int) (bool, *amqp.Error) {
 
 // countReserved changes c.reserved. The caller holds c.mu.
 func (c *conn) countReserved(bytes int) {
-	c.reserved += bytes
+	if c.reserved += bytes; c.reserved <= freeBytes || bytes < -freeBytes {
+		c.reservedSince = time.Time{}
+	}
+	if c.reserved > freeBytes && c.reservedSince.IsZero() {
+		c.reservedSince = time.Now()
+	}
 	c.server.inbound.Add(c.user, int64(bytes))
+}
+
+// stallTime is how long a connection may hold memory without progress while others wait for it.
+const stallTime = 20 * time.Second
+
+// evictStalled closes connections that neither finish their messages nor read their deliveries, if
+// their user is short of that memory.
+func (s *Server) evictStalled() {
+	now := time.Now()
+	s.mu.Lock()
+	due := now.Sub(s.evicted) >= time.Second
+	if due {
+		s.evicted = now
+	}
+	s.mu.Unlock()
+	if !due {
+		return
+	}
+	for _, c := range s.allConns() {
+		stalls := func(since time.Time, in *bounds.Ledger) bool {
+			return !since.IsZero() && now.Sub(since) > stallTime && !in.Fits(c.user, routing.MaxMessageBytes+maxQueued)
+		}
+		c.mu.Lock()
+		if c.queued+c.sending == 0 && stalls(c.reservedSince, s.inbound) ||
+			c.counted > 0 && stalls(c.output.writingSince, s.outbound) {
+			c.failLocked(amqp.Errorf(amqp.ResourceError,
+				"this connection has made no progress for %v, and others need its memory", stallTime), 0)
+		}
+		c.mu.Unlock()
+	}
 }
 
 // beginSending waits until the connection may hand another message to an outbox. The caller holds

@@ -3,12 +3,9 @@ package amqpserver
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
-	"balsa/internal/timers"
-	"balsa/raft"
 	"balsa/server/access"
 )
 
@@ -105,41 +102,4 @@ var lineEnds = strings.NewReplacer("\n", "", "\r", "")
 // nameOf returns the name of a queue or an exchange. RabbitMQ drops line ends from names.
 func (c *conn) nameOf(name string) routing.Name {
 	return routing.Name{VHost: c.vhost, Name: lineEnds.Replace(name)}
-}
-
-// awaitSweep waits while a queue is held by a process that seems dead. A client that comes back
-// after a failover would otherwise be locked out by its own earlier connection, or lose its
-// auto-delete queue with its earlier consumer.
-func (c *conn) awaitSweep(topic string) {
-	s := c.server
-	timers.FollowLeader(c.alive, 2*deadAfter, func() bool {
-		image := s.Machine.Image()
-		doubtful := func(h routing.Holder) bool {
-			return hasEnded(image, h.Process) || !s.Alive(raft.NodeID(h.Process.Node))
-		}
-		q := image.Routing.Queue(topic)
-		if q != nil && q.Exclusive != (routing.Holder{}) {
-			return doubtful(q.Exclusive)
-		}
-		for other := range image.Routing.ConsumersOf(topic) {
-			if matters := other.Exclusive || q != nil && q.AutoDelete; !matters || !doubtful(other.ID) {
-				return false
-			}
-		}
-		return image.Routing.InUse(topic)
-	})
-}
-
-// releaseTime is how long a declaration that another connection excludes is repeated. Its holder may just have
-// disconnected from another node.
-const releaseTime = 250 * time.Millisecond
-
-// declare is change for a queue or a consumer that another connection may exclude.
-func (c *conn) declare(queue routing.Name, entry routing.Entry) (err *amqp.Error) {
-	timers.FollowLeader(c.alive, releaseTime, func() bool {
-		c.awaitSweep(queue.Topic())
-		err = c.change(routing.Declare, entry)
-		return routing.IsExcluded(err)
-	})
-	return err
 }

@@ -112,8 +112,7 @@ func (s *Server) tryStore(key outboxKey, batch []outgoing) (waiting []outgoing) 
 	return waiting
 }
 
-// finish handles the answer of the queue. A publisher learns of every failure, except that of a full
-// queue without confirms. The caller holds conn.mu.
+// finish handles the answer of the queue. The caller holds conn.mu.
 func (o outgoing) finish(err error) {
 	defer o.answered()
 	ch := o.channel
@@ -127,7 +126,8 @@ func (o outgoing) finish(err error) {
 		o.refused = true
 		reason := queueError(routing.Name{VHost: ch.conn.vhost, Name: o.queue}, err)
 		ch.server.notice("cannot store a message of an AMQP client", "peer", ch.conn.address(), "reason", reason)
-		if o.sequence == 0 || !queue.Temporary(err) {
+		// One queue that refuses for good must not close the channels that feed other queues too.
+		if temporary := queue.Temporary(err); temporary && o.sequence == 0 || !temporary && len(o.route.Queues) == 1 {
 			ch.failLater(reason, publishID)
 		}
 	}

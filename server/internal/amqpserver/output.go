@@ -30,6 +30,8 @@ type output struct {
 	broken  bool    // a write has failed
 	beat    *time.Timer
 	stalled map[*consumer]struct{} // wait until unsent is below busyOutput
+
+	writingSince time.Time // when the present write began
 }
 
 // reply sends a method.
@@ -84,7 +86,7 @@ func (c *conn) writeLoop() {
 	defer c.mu.Unlock()
 	for o.buffer != nil {
 		buffer := o.buffer
-		o.buffer = nil
+		o.buffer, o.writingSince = nil, time.Now()
 		c.mu.Unlock()
 		c.writeSocket(*buffer)
 		c.mu.Lock()
@@ -100,7 +102,7 @@ func (c *conn) writeLoop() {
 		}
 		c.progress.Broadcast()
 	}
-	o.writing = false
+	o.writing, o.writingSince = false, time.Time{}
 }
 
 func (c *conn) writeSocket(b []byte) {

@@ -1,12 +1,12 @@
 package amqpserver
 
 import (
+	"cmp"
 	"container/list"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
-	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 )
 
@@ -19,6 +19,7 @@ type publishing struct {
 	channel   *channel
 	bytes     int
 	mandatory bool
+	keys      []string
 	route     routing.Route
 
 	// Guarded by conn.mu:
@@ -48,7 +49,7 @@ func (ch *channel) publish(m *amqp.BasicPublish, p *publishing) *amqp.Error {
 	return nil
 }
 
-func (ch *channel) checkProperties(p *publishing) *amqp.Error {
+func (ch *channel) checkProperties(p *publishing) (err *amqp.Error) {
 	if user := p.Properties.Get(amqp.UserID); p.Properties.Has(amqp.UserID) && user != ch.conn.userName {
 		return failed("user_id property set to '%s' but authenticated user was '%s'", user, ch.conn.userName)
 	}
@@ -58,23 +59,23 @@ func (ch *channel) checkProperties(p *publishing) *amqp.Error {
 		}
 		p.Properties.Set(amqp.ReplyTo, ch.replyAddress)
 	}
-	return p.Check()
+	p.keys, err = p.TakeKeys()
+	return cmp.Or(err, p.Check())
 }
 
 // route checks the publisher's rights, and finds the queues of a message. A named exchange needs
 // the right to write to it. The default exchange needs that right for each queue.
-func (c *conn) route(p *publishing) *amqp.Error {
+func (c *conn) route(p *publishing) (err *amqp.Error) {
 	s, name := c.server, routing.Name{VHost: c.vhost, Name: p.Exchange}
-	keys, err := p.TakeKeys()
-	if _, direct := requesterNode(&p.Message); err != nil || direct {
-		return err
+	if _, direct := requesterNode(&p.Message); direct {
+		return nil
 	}
 	if s.Contact.Recent(s.life) != nil {
 		return errIsolated
 	}
 	written := []string{p.Exchange}
 	if p.Exchange == "" {
-		written = keys
+		written = p.keys
 	}
 	for _, resource := range written {
 		if err := c.require(routing.May(kmsg.ACLOperationWrite, name.Sibling(resource))); err != nil {
@@ -89,9 +90,9 @@ func (c *conn) route(p *publishing) *amqp.Error {
 	if exchange.Internal {
 		return amqp.Errorf(amqp.AccessRefused, "cannot publish to internal %s", name.AsExchange())
 	}
-	if p.route, err = topology.Route(exchange, &p.Message, keys, s.Owners.Allows); len(p.route.Dormant) > 0 {
+	if p.route, err = topology.Route(exchange, &p.Message, p.keys, s.Owners.Allows); p.route.Dormant != nil {
 		s.notice("a binding routes nothing, because its owner lacks a right: see `balsa doctor`",
-			"vhost", c.vhost, "exchange", p.route.Dormant[0].From.Name, "destination", p.route.Dormant[0].To.Name)
+			"vhost", c.vhost, "exchange", p.route.Dormant.From.Name, "destination", p.route.Dormant.To.Name)
 	}
 	return err
 }
@@ -115,13 +116,13 @@ func (ch *channel) forward(p *publishing) {
 		if t == nil {
 			continue
 		}
-		own := record
+		var level string
 		if p.Properties.Has(amqp.Priority) {
-			own = p.WithPriority(record, image.Routing.Queue(t.Name), t.Configs[queueing.ConfigMaxPriority] != "")
+			level = p.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
 		}
 		c.beginSending(p.bytes)
 		p.pending++
-		s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, &own, queue})
+		s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, routing.WithPriority(record, level), queue})
 	}
 	p.answered()
 	ch.flushConfirms()

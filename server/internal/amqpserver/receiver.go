@@ -1,7 +1,6 @@
 package amqpserver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -9,7 +8,6 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
-	"balsa/internal/timers"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
 )
@@ -77,6 +75,7 @@ func (r *receiver) returnUnseen(c *conn, messages []queue.Message) {
 	for i, m := range messages {
 		receipts[i] = m.Receipt
 	}
+	clear(messages) // no limit counts their memory
 	ctx, cancel := context.WithTimeout(c.server.life, renewAfter)
 	defer cancel()
 	if len(c.client.Queues.Settle(ctx, queue.Return, 0, receipts...)) > 0 {
@@ -125,50 +124,4 @@ func (ch *channel) track(m *queue.Message, by *consumer, noAck bool) (tag uint64
 	ch.unacked.add(d)
 	ch.keepLocks()
 	return d.tag
-}
-
-func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
-	c := ch.conn
-	name, refused := ch.openQueue(m.Queue)
-	if refused != nil {
-		return refused
-	}
-	if refused := cmp.Or(c.checkGroup(name), ch.server.use(name)); refused != nil {
-		return refused
-	}
-	var messages []queue.Message
-	var err error
-	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {
-		messages, err = ch.getter.receive(ch.server.life, c, name, 1, 0)
-		return err != nil && queue.Temporary(err)
-	})
-	if len(messages) == 0 {
-		return ch.answer(queueError(name, err), false, &amqp.BasicGetEmpty{})
-	}
-	if refused = ch.sendGot(name, &messages[0], m.NoAck); refused != nil {
-		ch.getter.returnUnseen(c, messages)
-	}
-	return refused
-}
-
-func (ch *channel) sendGot(from routing.Name, m *queue.Message, noAck bool) *amqp.Error {
-	c := ch.conn
-	waiting, err := c.countWaiting(from)
-	if err != nil {
-		return err
-	}
-	content := contentOf(m, from, ch.server.state().Queue(from.Topic()).Quorum())
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.writable() || !c.hasOutputRoom(len(content.Body)) {
-		return amqp.Errorf(amqp.ResourceError, "the node has no memory for a message of %d bytes", len(content.Body))
-	}
-	if err := c.take(unackedBytes); err != nil {
-		return err
-	}
-	c.sendContent(ch.number, &amqp.BasicGetOK{
-		Tag: ch.track(m, nil, noAck), Redelivered: m.Deliveries > 1,
-		Exchange: content.Exchange, Key: content.Key, Messages: waiting,
-	}, &content)
-	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"balsa/internal/amqp"
 	"balsa/internal/netio"
@@ -92,6 +93,7 @@ type Server struct {
 
 	mu         sync.Mutex // guards the fields below
 	stopping   bool
+	evicted    time.Time // when evictStalled last looked
 	conns      map[uint64]*conn
 	consumers  map[uint64]struct{}
 	requesters map[string]*channel // by their address for direct replies
@@ -111,6 +113,7 @@ func New(c Config) *Server {
 	s.outboxes.flush, s.settlements.flush = s.store, (*channel).settle
 	s.operations.flush, s.replies.flush = s.decide, s.sendReplies
 	peer.Handle(c.Peers, repliesService, s.serveReplies)
+	peer.Handle(c.Peers, holdersService, s.serveHolders)
 	return s
 }
 

@@ -54,13 +54,6 @@ func (s *Server) sweep(w *sweeper) {
 	})
 }
 
-func (s *Server) holds(h routing.Holder) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	_, consumes := s.consumers[h.Number]
-	return consumes || s.conns[h.Number] != nil
-}
-
 // hasEnded says whether a process has a successor, or its node has left the cluster.
 func hasEnded(image *cluster.Image, p routing.Process) bool {
 	return image.Brokers[raft.NodeID(p.Node)].Incarnation != p.Incarnation

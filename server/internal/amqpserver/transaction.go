@@ -42,6 +42,11 @@ func (ch *channel) commit() *amqp.Error {
 	}
 	defer ch.endTransaction()
 	for _, p := range ch.tx.publishes {
+		if ch.server.Owners != nil { // the rights may have changed
+			if err := ch.conn.route(p); err != nil {
+				return err
+			}
+		}
 		ch.forward(p)
 	}
 	ch.conn.mu.Lock()

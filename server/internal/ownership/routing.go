@@ -21,9 +21,17 @@ func (g *Registry) Allows(l routing.Link) bool { return g == nil || g.Rule().Dor
 
 // Dormant returns the reason why the broker may not copy messages along a link, or "" if it may.
 func (r *Rule) Dormant(l routing.Link) string {
-	o := owner.Owner{User: l.Owner.User, Host: l.Owner.Host, Super: l.Owner.Super, Deleted: l.Owner.Deleted}
+	reason := r.lacksOn(l, l.Owner)
+	if reason != "" && l.Previous != (routing.Owner{}) && r.lacksOn(l, l.Previous) == "" {
+		return ""
+	}
+	return reason
+}
+
+func (r *Rule) lacksOn(l routing.Link, user routing.Owner) string {
+	o := owner.Owner{User: user.User, Host: user.Host, Super: user.Super, Deleted: user.Deleted}
 	switch {
-	case l.Owner == routing.Owner{} || o.Super:
+	case user == routing.Owner{} || o.Super:
 	case !r.may(o, read, l.From.Topic()):
 		return lacks(o, read, l.From.Topic())
 	case l.To.Name != "" && !r.may(o, write, l.To.Topic()):

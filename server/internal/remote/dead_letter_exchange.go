@@ -8,13 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
+	"balsa/internal/timers"
 	"balsa/log/batch"
-	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/share"
 )
@@ -36,17 +35,26 @@ func (l *DeadLetters) writeToExchange(ctx context.Context, from cluster.TopicPar
 			return err
 		}
 	}
-	topics := slices.Sorted(maps.Keys(byTopic))
-	for _, name := range topics { // or the other queues would get copies at each attempt
-		to := partitionFor(image.TopicsByName[name], from)
-		if leader := l.Leader(to.Topic, to.Partition).Leader; leader == raft.NoNode || !l.Alive(leader) {
-			return fmt.Errorf("write dead letters to %s: %w", name, kerr.LeaderNotAvailable)
-		}
-	}
-	for _, name := range topics {
-		if _, err := l.write(ctx, image.TopicsByName[name], from, byTopic[name]); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
+		if err := l.insist(ctx, image.TopicsByName[name], from, byTopic[name]); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// insist repeats a write while this node leads the source and the topic exists. If it gave up, the
+// other queues of the exchange would get the same dead letters at each attempt.
+func (l *DeadLetters) insist(
+	ctx context.Context, t *cluster.Topic, from cluster.TopicPartition, letters []batch.Record,
+) error {
+	for l.Image().Topics[t.ID] != nil {
+		written, err := l.write(ctx, t, from, letters)
+		if err == nil || l.Leader(from.Topic, from.Partition).Leader != l.Peers.Node() || !timers.Sleep(ctx, time.Second) {
+			return err
+		}
+		l.Logger.Warn("cannot write dead letters, trying again", "dead-letter topic", t.Name, "err", err)
+		letters = letters[written:]
 	}
 	return nil
 }
@@ -70,24 +78,28 @@ func (l *DeadLetters) route(
 		return refused
 	}
 	record, dropped := m.Record(route), "no binding matches"
+	byPriority := map[string]batch.Record{} // queues share their records
 	for _, queue := range route.Queues {
 		t := image.TopicsByName[name.Sibling(queue).Topic()]
 		switch link := (routing.Link{From: q.Name, To: name.Sibling(queue), Owner: q.Owner}); {
 		case t == nil:
 		case name.Name == "" && !l.Allows(link):
-			route.Dormant = append(route.Dormant, link)
+			route.Dormant = &link
 		case m.Cycles(queue):
 			l.warnOfDrop(q, "they would circle for ever through "+queue)
 			dropped = ""
 		default:
-			r := m.WithPriority(record, image.Routing.Queue(t.Name), t.Configs[queueing.ConfigMaxPriority] != "")
-			byTopic[t.Name], dropped = append(byTopic[t.Name], withOrigin(origin, &r, letter.Timestamp)), ""
+			level := m.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
+			if _, ok := byPriority[level]; !ok {
+				byPriority[level] = withOrigin(origin, routing.WithPriority(record, level), letter.Timestamp)
+			}
+			byTopic[t.Name], dropped = append(byTopic[t.Name], byPriority[level]), ""
 		}
 	}
 	switch {
 	case dropped == "":
-	case len(route.Dormant) > 0: // a mistake in an ACL must not lose messages
-		return fmt.Errorf("the owner of the route to '%s' lacks a right", route.Dormant[0].To.Name)
+	case route.Dormant != nil: // a mistake in an ACL must not lose messages
+		return fmt.Errorf("the owner of the route to '%s' lacks a right", route.Dormant.To.Name)
 	default:
 		l.warnOfDrop(q, dropped)
 	}
