@@ -6,7 +6,7 @@ RELEASE := $(shell grep '^[0-9a-f]' test/compat/releases | tail -n 1)
 VERSION := $(word 2,$(RELEASE)).0+$(shell git rev-list --count $(word 1,$(RELEASE))..HEAD 2>/dev/null || echo 0)
 COMMIT  := $(shell git describe --always --dirty --exclude='*' 2>/dev/null || echo unknown)
 BINARY  ?= bin/balsa
-# The binary must stay below 45 MB. So it has no inlining in these packages, which do little for each record.
+# The binary must stay below 47 MB. So it has no inlining in these packages, which do little for each record.
 COLD    := $(addprefix github.com/,alecthomas bufbuild go-jose goccy jedib0t minio/minio-go prometheus) \
 	$(addprefix github.com/,boltdb hashicorp/go-msgpack hashicorp/golang-lru santhosh-tekuri twmb/avro) \
 	$(addprefix github.com/,HdrHistogram magiconair netresearch tinylib) \
@@ -38,6 +38,9 @@ SEAWEEDFS_VERSION := 4.18
 VERSITYGW_VERSION := v1.8.0
 WEED      ?= $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION)/bin/weed
 VERSITYGW ?= $(CURDIR)/.bin/versitygw-$(VERSITYGW_VERSION)/versitygw
+# The reference of `make amqp`, from conda-forge. RABBITMQ=prefix uses another one.
+RABBITMQ_VERSION := 4.2.5
+RABBITMQ  ?= $(CURDIR)/.bin/rabbitmq-$(RABBITMQ_VERSION)
 # How long each fuzz target runs, and how many faults each crash test causes.
 FUZZTIME ?= 10s
 ROUNDS   ?= 50
@@ -55,7 +58,7 @@ ARCHIVEFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs console kgo suites eos queue hurt archive archive-speed programs schemas examples crash sim goflags ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs amqp console kgo suites eos queue hurt archive archive-speed programs schemas examples crash sim goflags ci clean help
 
 build: ## build bin/balsa, one static binary
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -94,7 +97,7 @@ test: ## run every Go test
 	cd test/embedding && go test -vet=off ./...
 
 # Not test/arch, which only reads the source, nor the tests of the binary, which is built without the detector.
-NO_RACE := /test/(acl|arch|conversation|e2e|teams)$$
+NO_RACE := /test/(acl|amqp|arch|conversation|e2e|teams)$$
 race: ## run the Go tests under the race detector, the long random ones with fewer seeds
 	CGO_ENABLED=1 go test -race -short -timeout 18m -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '$(NO_RACE)')
 
@@ -107,7 +110,7 @@ lint: golangci ## check the Go code, the shell scripts and the Python examples (
 	examples/check.sh lint
 
 modules: ## check the modules with dependencies of their own: drivers for Chromium, NATS and RabbitMQ, and sarama
-	for module in test/clients/sarama test/bench/queue test/console test/embedding examples; do (cd $$module && go vet ./...) || exit 1; done
+	for module in test/clients/sarama test/amqp/clients/go test/bench/queue test/console test/embedding examples; do (cd $$module && go vet ./...) || exit 1; done
 	cd test/bench/queue && go test ./...
 
 golangci: $(filter $(CURDIR)/.bin/%,$(GOLANGCI)) ## run vet, staticcheck and the other linters of .golangci.yml
@@ -141,6 +144,13 @@ clients: build ## run real Kafka clients in six languages against three nodes
 
 sqs: build ## run boto3, the AWS SDKs for JavaScript and Java, and Celery against three nodes
 	test/sqs/run.sh $(if $(CI),--strict)
+
+amqp: build $(filter $(CURDIR)/.bin/%,$(RABBITMQ)) ## check the transcripts of AMQP with RabbitMQ, and run its clients against three nodes (needs micromamba)
+	RABBITMQ=$(RABBITMQ) go test -tags rabbitmq -count 1 -vet=off ./test/amqp -run TestRabbitMQ
+	test/amqp/clients/run.sh $(if $(CI),--strict)
+
+$(CURDIR)/.bin/rabbitmq-$(RABBITMQ_VERSION):
+	micromamba create -qy -p $@ -c conda-forge rabbitmq-server=$(RABBITMQ_VERSION)
 
 console: build ## look at the web console with headless Chromium (CONSOLEFLAGS="-images FOLDER" saves a screenshot of each page)
 	cd test/console && BALSA_BINARY=$(CURDIR)/bin/balsa go test -count 1 -timeout 14m -v . $(CONSOLEFLAGS)

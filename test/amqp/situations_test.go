@@ -4,8 +4,10 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -108,5 +110,25 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestManualListsEachDifference(t *testing.T) {
+	page, err := os.ReadFile("../../docs/amqp.md")
+	must(t, err)
+	listed, stated, count := map[string]bool{}, map[string]bool{}, 0
+	for _, title := range regexp.MustCompile(`(?m)^- \*\*(.+?)\.\*\*`).FindAllStringSubmatch(string(page), -1) {
+		listed[strings.ReplaceAll(strings.ToLower(title[1]), " ", "-")] = true
+	}
+	for _, file := range load(t) {
+		count += len(file.situations)
+		for _, s := range file.situations {
+			for _, id := range s.Differences {
+				stated[id] = true
+			}
+		}
+	}
+	if !maps.Equal(listed, stated) || !strings.Contains(string(page), fmt.Sprint(count, " situations")) {
+		t.Errorf("docs/amqp.md lists %v, but the %d situations have %v", listed, count, stated)
 	}
 }

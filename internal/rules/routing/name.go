@@ -34,7 +34,7 @@ const (
 //
 //	/     jobs      jobs
 //	shop  jobs      shop--jobs
-//	shop  ann@home  shop--ann_home---d38b0b4c1e6a7f02
+//	shop  ann@home  shop--ann_home---0774740e4702209a
 func (n Name) Topic() string {
 	topic, plain := n.Name, isPlain(n.Name)
 	if n.VHost != DefaultVHost {

@@ -1,0 +1,75 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/raft"
+	"balsa/server/config"
+)
+
+func randomOperation(r *rand.Rand) routing.Operation {
+	name := func() routing.Name { return routing.Name{VHost: "/", Name: []string{"a.b", "a_b", "c@"}[r.IntN(3)]} }
+	policy := amqp.Table{}.With([]string{routing.ArgMessageTTL, routing.ArgDeliveryLimit}[r.IntN(2)], r.Int32N(3))
+	return routing.Operation{Verb: routing.Verb(r.IntN(10) % 7 * r.IntN(2)), Entry: []routing.Entry{
+		&routing.Exchange{Name: name(), Type: routing.Fanout, AutoDelete: r.IntN(2) == 0},
+		&routing.Queue{Name: name(), AutoDelete: r.IntN(2) == 0, Policy: policy},
+		&routing.Binding{Source: name(), Destination: name().Name, ToExchange: r.IntN(2) == 0},
+		&routing.Consumer{Queue: name(), ID: routing.Holder{Number: r.Uint64N(2)}},
+	}[r.IntN(4)]}
+}
+
+// Any batch of operations must leave whole queues, no entry without its ends, and a snapshot that opens.
+func TestRoutingStaysConsistent(t *testing.T) {
+	r, settings, img := rand.New(rand.NewPCG(5, 6)), config.Default(), NewImage()
+	d := NewDecider(&settings, func(raft.NodeID) bool { return true }, r)
+	send := func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+		decision, err := d.Decide(img, req)
+		img = img.Apply(img.Version+1, decision.Records)
+		return decision.Response, err
+	}
+	seen := map[string]bool{}
+	for range 2000 {
+		ops := make([]routing.Operation, 1+r.IntN(12))
+		for i := range ops {
+			ops[i] = randomOperation(r)
+		}
+		_, err := routing.Do(t.Context(), send, ops...)
+		if err == nil && r.IntN(10) == 0 {
+			_, err = send(t.Context(), &kmsg.DeleteTopicsRequest{TopicNames: []string{"a.b", "a_b"}})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		queues, state := 0, d.resolver.Routing(img)
+		for entry := range state.All() {
+			seen[fmt.Sprintf("%T", entry)] = true
+			if plan, err := state.Decide(routing.Operation{Entry: entry}); err != nil || !plan.Empty() {
+				t.Fatalf("%+v cannot be declared again: %v", entry, err)
+			}
+			if q, ok := entry.(*routing.Queue); ok {
+				queues++
+				got := fmt.Sprint(img.TopicsByName[q.Name.Topic()].Configs, img.GroupConfigs[q.Name.Topic()])
+				if want := fmt.Sprint(q.Configs()); got != want {
+					t.Fatalf("%+v has the configs %s, want %s", q, got, want)
+				}
+			}
+		}
+		if len(img.Topics) != queues || len(img.GroupConfigs) != queues {
+			t.Fatalf("%d queues have %d topics and %d groups", queues, len(img.Topics), len(img.GroupConfigs))
+		}
+		if restored, err := RestoreImage(img.Snapshot()); err != nil || !bytes.Equal(restored.Snapshot(), img.Snapshot()) {
+			t.Fatalf("the snapshot differs: %v", err)
+		}
+	}
+	if len(seen) != 4 || img.Feature(FeatureQueue) != RoutingLevel {
+		t.Errorf("saw %v, with queue.version %d", seen, img.Feature(FeatureQueue))
+	}
+}

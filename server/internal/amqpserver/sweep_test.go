@@ -1,0 +1,68 @@
+package amqpserver
+
+import (
+	"testing"
+	"time"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+func TestSweep(t *testing.T) {
+	const never = time.Minute
+	holderAt := func(node int32, incarnation byte, number uint64) routing.Holder {
+		return routing.Holder{Process: routing.Process{Node: node, Incarnation: [16]byte{incarnation}}, Number: number}
+	}
+	own, closed := holderAt(1, 1, 1), holderAt(1, 1, 2)
+	remote, restarted, silent := holderAt(2, 1, 1), holderAt(2, 9, 1), holderAt(3, 1, 1)
+	single := amqp.Table{}.With(routing.ArgSingleActive, true)
+	expiring := amqp.Table{}.With(routing.ArgExpires, int32(8000))
+	for name, c := range map[string]struct {
+		exclusive, consumer routing.Holder
+		arguments           amqp.Table
+		follower            bool
+		want                time.Duration
+	}{
+		"an open connection":            {exclusive: own, want: never},
+		"a closed connection":           {exclusive: closed, follower: true},
+		"a live node":                   {exclusive: remote, consumer: remote, want: never},
+		"a restarted node":              {exclusive: restarted},
+		"a silent node":                 {consumer: silent, want: deadAfter},
+		"a silent node, for a follower": {consumer: silent, follower: true, want: never},
+		"a single active consumer":      {consumer: restarted, arguments: single, want: lockTime},
+		"an unused queue":               {arguments: expiring, want: 10 * time.Second},
+		"a consumed queue":              {consumer: remote, arguments: expiring, want: never},
+	} {
+		image := cluster.NewImage()
+		for node := range raft.NodeID(4) {
+			image.Brokers[node] = cluster.Broker{Incarnation: [16]byte{1}}
+		}
+		q := &routing.Queue{Exclusive: c.exclusive, Arguments: c.arguments}
+		if image.Routing = image.Routing.Apply(routing.Change{Entry: q}); c.consumer != (routing.Holder{}) {
+			image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Consumer{ID: c.consumer}})
+		}
+		w := sweeper{
+			own:   own.Process,
+			holds: func(h routing.Holder) bool { return h == own },
+			alive: func(node raft.NodeID) bool { return node != 3 },
+		}
+		var got time.Duration
+		for got < never && len(w.due(image, !c.follower, time.Unix(0, int64(got)))) == 0 {
+			got += sweepInterval
+		}
+		if got != c.want {
+			t.Errorf("%s: swept after %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestStopwatchRestarts(t *testing.T) {
+	var w stopwatch[string]
+	for second, want := range []time.Duration{0, time.Second, -1, 0} { // -1: the node answers
+		if w.beginSweep(); want >= 0 && w.elapsed("node", time.Unix(int64(second), 0)) != want {
+			t.Errorf("second %d: want %v", second, want)
+		}
+	}
+}
