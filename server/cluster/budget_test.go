@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/internal/owner"
@@ -57,6 +58,7 @@ func declarations(topic TopicID) map[string][]declared {
 		"ACLs":          {{bound: bounds.ACLs, grow: ACLsCreated{[]acl.Binding{{Name: "n"}}}}},
 		"SCRAM":         {{bound: bounds.Users, grow: SCRAMChanged{User: "u", Credential: &SCRAMCredential{}}}},
 		"Tokens":        {{bound: bounds.Tokens, grow: TokenSet{DelegationToken{ID: "t"}}}},
+		"Routing":       {{bound: bounds.Routing, grow: routingChanged{routing.Change{Entry: &routing.Exchange{}}}}},
 		"Owners":        {{bound: bounds.Owners, grow: ownerChanged{"g", owner.TheRoute(), &owner.Owner{}}}},
 	}
 }

@@ -65,7 +65,8 @@ func TestRoutingStaysConsistent(t *testing.T) {
 		if len(img.Topics) != queues || len(img.GroupConfigs) != queues {
 			t.Fatalf("%d queues have %d topics and %d groups", queues, len(img.Topics), len(img.GroupConfigs))
 		}
-		if restored, err := RestoreImage(img.Snapshot()); err != nil || !bytes.Equal(restored.Snapshot(), img.Snapshot()) {
+		restored, err := RestoreImage(img.Snapshot())
+		if err != nil || !bytes.Equal(restored.Snapshot(), img.Snapshot()) {
 			t.Fatalf("the snapshot differs: %v", err)
 		}
 	}

@@ -21,7 +21,7 @@ type Config struct {
 	Listen           string `yaml:"listen" koanf:"listen"`                                    // listeners: host:port for Kafka clients
 	Advertise        string `yaml:"advertise" koanf:"advertise" kafka:"advertised.listeners"` // empty: Listen
 	SQSListen        string `yaml:"sqs-listen" koanf:"sqs-listen"`                            // host:port for clients of Amazon SQS; empty: they are not served
-	AMQPListen       string `yaml:"amqp-listen" koanf:"amqp-listen"`                          // host:port for clients of AMQP 0-9-1
+	AMQPListen       string `yaml:"amqp-listen" koanf:"amqp-listen"`                          // likewise for AMQP
 	SQSDiskEncrypted bool   `yaml:"sqs-disk-encrypted" koanf:"sqs-disk-encrypted" help:"Says that you have encrypted the disk, so that SQS queues may have SqsManagedSseEnabled. balsa itself encrypts nothing on disk."`
 	// ConsoleReadOnly makes this node's web console refuse every change. Clients are not affected.
 	ConsoleReadOnly bool `yaml:"console-read-only" koanf:"console-read-only" help:"The console refuses all changes."`

@@ -89,7 +89,8 @@ func FuzzRecord(f *testing.F) {
 		record := sent.Record(Route{})
 		got := MessageOf(&record, "q")
 		for which := range amqp.PropertyCount {
-			if got.Properties.Get(which) != sent.Properties.Get(which) || got.Exchange != exchange || got.Key != routingKey {
+			if got.Properties.Get(which) != sent.Properties.Get(which) ||
+				got.Exchange != exchange || got.Key != routingKey {
 				t.Fatalf("sent %+v, got %+v", sent, got)
 			}
 		}
@@ -98,7 +99,8 @@ func FuzzRecord(f *testing.F) {
 				value, _ := m.Properties.Headers().Get(field.Name)
 				return amqp.Table{}.With("", value).Encode()
 			}
-			if !isInstruction(field.Name) && field.Name != recordKeyHeader && !bytes.Equal(encoded(sent), encoded(got)) {
+			if !isInstruction(field.Name) && field.Name != recordKeyHeader &&
+				!bytes.Equal(encoded(sent), encoded(got)) {
 				t.Fatalf("header %q: sent %+v, got %+v", field.Name, sent, got)
 			}
 		}

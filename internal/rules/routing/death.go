@@ -43,7 +43,8 @@ func (m *Message) Die(d Death) (keys []string) {
 		keys = keys[:1] // a dead-letter routing key has replaced those of CC
 	}
 	describe := func(prefix string) {
-		headers = headers.With(prefix+"exchange", m.Exchange).With(prefix+"queue", queue).With(prefix+"reason", d.Reason)
+		headers = headers.With(prefix+"exchange", m.Exchange).With(prefix+"queue", queue).
+			With(prefix+"reason", d.Reason)
 	}
 	if describe("x-last-death-"); len(history) == 0 {
 		describe("x-first-death-")

@@ -270,7 +270,8 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 			next.Policy, next.Owner = q.Policy, q.Owner
 		}
 	})
-	if err := cmp.Or(checkArguments(q.Name.AsQueue(), nil, q.Arguments), q.differsFrom(current), next.check()); err != nil {
+	err := cmp.Or(checkArguments(q.Name.AsQueue(), nil, q.Arguments), q.differsFrom(current), next.check())
+	if err != nil {
 		return err
 	}
 	p.put(next)

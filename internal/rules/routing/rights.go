@@ -72,7 +72,8 @@ func (s State) Authorize(op Operation, user Rights, by Owner) (Operation, *amqp.
 	case *Queue:
 		exists = s.Kind(e.Name.Topic()) != NoTopic
 	}
-	if (op.Verb == Declare || op.Verb == Verify) && exists && lacking(user, needed...) != nil && Visible(op.Entry, user) {
+	repeats := exists && (op.Verb == Declare || op.Verb == Verify)
+	if repeats && lacking(user, needed...) != nil && Visible(op.Entry, user) {
 		op.Verb = Verify
 		return op, nil
 	}

@@ -41,7 +41,8 @@ func (u *unacked) find(tag uint64, multiple bool) (found []*delivery, ok bool) {
 	answered := func(d *delivery) bool { return d.done || d.inTransaction }
 	named := u.list
 	if tag != 0 || !multiple {
-		i, ok := slices.BinarySearchFunc(u.list, tag, func(d *delivery, tag uint64) int { return cmp.Compare(d.tag, tag) })
+		byTag := func(d *delivery, tag uint64) int { return cmp.Compare(d.tag, tag) }
+		i, ok := slices.BinarySearchFunc(u.list, tag, byTag)
 		if !ok || answered(u.list[i]) {
 			return nil, false
 		}

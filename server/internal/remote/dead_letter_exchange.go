@@ -50,7 +50,8 @@ func (l *DeadLetters) insist(
 ) error {
 	for l.Image().Topics[t.ID] != nil {
 		written, err := l.write(ctx, t, from, letters)
-		if err == nil || l.Leader(from.Topic, from.Partition).Leader != l.Peers.Node() || !timers.Sleep(ctx, time.Second) {
+		leads := l.Leader(from.Topic, from.Partition).Leader == l.Peers.Node()
+		if err == nil || !leads || !timers.Sleep(ctx, time.Second) {
 			return err
 		}
 		l.Logger.Warn("cannot write dead letters, trying again", "dead-letter topic", t.Name, "err", err)
@@ -115,7 +116,9 @@ func (l *DeadLetters) warnOfDrop(q *routing.Queue, reason string) {
 }
 
 // readLetter returns the message in a dead letter, its death, and the headers that tell its origin.
-func readLetter(q *routing.Queue, letter *batch.Record) (_ routing.Message, _ routing.Death, origin []batch.RecordHeader) {
+func readLetter(
+	q *routing.Queue, letter *batch.Record,
+) (_ routing.Message, _ routing.Death, origin []batch.RecordHeader) {
 	death := routing.Death{Queue: q, Time: time.UnixMilli(letter.Timestamp)}
 	record := kgo.Record{Key: letter.Key, Value: letter.Value}
 	for _, h := range letter.Headers {
