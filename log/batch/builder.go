@@ -3,6 +3,7 @@ package batch
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 )
 
 // Producer identifies the idempotent producer of a batch.
@@ -47,20 +48,25 @@ func BuildRecords(records []Record, opts BuildOptions) (Batch, error) {
 		return nil, fmt.Errorf("build: %w: no records", ErrInvalidRecord)
 	}
 	base, largest := records[0].Timestamp, records[0].Timestamp
-	var payload []byte
+	size := HeaderLen
 	for i, rec := range records {
-		payload = appendRecord(payload, rec, rec.Timestamp-base, int32(i))
-		largest = max(largest, rec.Timestamp)
+		n := bodyLen(rec, rec.Timestamp-base, int32(i))
+		size, largest = size+varintLen(int64(n))+n, max(largest, rec.Timestamp)
 	}
-	payload, err := Compress(opts.Codec, payload)
-	if err != nil {
-		return nil, err
+	b := make(Batch, HeaderLen, size)
+	for i, rec := range records {
+		b = appendRecord(b, rec, rec.Timestamp-base, int32(i))
 	}
-	if len(payload) > MaxLen-HeaderLen {
-		return nil, fmt.Errorf("build: %w: %d bytes", ErrTooLarge, len(payload))
+	if opts.Codec != CodecNone {
+		payload, err := Compress(opts.Codec, b[HeaderLen:])
+		if err != nil {
+			return nil, err
+		}
+		b = slices.Concat(b[:HeaderLen], payload)
 	}
-	b := make(Batch, HeaderLen, HeaderLen+len(payload))
-	b = append(b, payload...)
+	if len(b) > MaxLen {
+		return nil, fmt.Errorf("build: %w: %d bytes", ErrTooLarge, len(b)-HeaderLen)
+	}
 	b.putHeader(int32(len(records)), base, largest, opts)
 	return b, nil
 }

@@ -224,6 +224,8 @@ func match(
 	ranges []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord, records []*kgo.Record, complete bool,
 ) (messages []Message, missing []int64) {
 	for _, acquired := range ranges {
+		count := min(acquired.LastOffset-acquired.FirstOffset+1, int64(len(records)))
+		messages = slices.Grow(messages, int(max(count, 0)))
 		next := acquired.FirstOffset // the first offset that is not matched yet
 		for ; len(records) > 0 && records[0].Offset <= acquired.LastOffset; records = records[1:] {
 			record := records[0]

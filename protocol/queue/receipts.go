@@ -146,10 +146,14 @@ func (q *Queues) ackTogether(ctx context.Context, key ackKey, calls []*ackCall) 
 		call  *ackCall
 		index int
 	}
-	waiting := map[Receipt][]place{} // several calls may have the same receipt
+	waiting := make(map[Receipt][]place, len(calls[0].receipts)) // several calls may have the same receipt
+	unique := make([]Receipt, 0, len(calls[0].receipts))         // in the callers' order, which is cheap to sort
 	for _, c := range calls {
 		for i, receipt := range c.receipts {
-			waiting[receipt] = append(waiting[receipt], place{c, i})
+			places := waiting[receipt]
+			if waiting[receipt] = append(places, place{c, i}); places == nil {
+				unique = append(unique, receipt)
+			}
 		}
 	}
 	onResult := func(receipt Receipt, err error) {
@@ -170,8 +174,8 @@ func (q *Queues) ackTogether(ctx context.Context, key ackKey, calls []*ackCall) 
 	member.mu.Lock()
 	id := shortID(member.topics[key.topic])
 	member.mu.Unlock()
-	var valid []Receipt
-	for receipt := range waiting {
+	valid := unique[:0]
+	for _, receipt := range unique {
 		if receipt.TopicID != 0 && receipt.TopicID != id {
 			onResult(receipt, ErrNotHeld) // the queue was deleted, and there is a new one with its name
 			continue
@@ -198,11 +202,10 @@ func byMember(receipts []Receipt) [][]Receipt {
 	sorted := slices.Clone(receipts)
 	slices.SortStableFunc(sorted, order)
 	var groups [][]Receipt
-	for i, receipt := range sorted {
-		if i == 0 || order(sorted[i-1], receipt) != 0 {
-			groups = append(groups, nil)
+	for begin, end := 0, 1; end <= len(sorted); end++ {
+		if end == len(sorted) || order(sorted[begin], sorted[end]) != 0 {
+			groups, begin = append(groups, sorted[begin:end]), end
 		}
-		groups[len(groups)-1] = append(groups[len(groups)-1], receipt)
 	}
 	return groups
 }

@@ -285,7 +285,7 @@ func (m *Member) takeAnswers() {
 // takeBuffered removes up to limit messages from the buffer and returns them. It drops messages
 // whose lock may have ended, because another member may have them by now.
 func (m *Member) takeBuffered(limit int) []Message {
-	var messages []Message
+	messages := slices.Grow([]Message(nil), max(min(limit, len(m.buffer)), 0))
 	now := time.Now()
 	for len(m.buffer) > 0 && len(messages) < limit {
 		if message := m.buffer[0]; message.LockedUntil.After(now) {

@@ -78,14 +78,19 @@ type outgoing struct {
 func newSendCall(queue string, records []*kgo.Record) *sendCall {
 	c := &sendCall{messages: make([]outgoing, len(records)), done: make(chan struct{})}
 	c.open.Store(int64(len(records)))
+	names := map[string][]byte{} // most messages have the same headers
 	for i, r := range records {
 		if r.Topic = queue; r.Timestamp.IsZero() {
 			r.Timestamp = time.Now()
 		}
 		m := outgoing{call: c, partitionKey: partitionKey(r), size: sizeOf(r)}
 		m.record = batch.Record{Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
-		for _, h := range r.Headers {
-			m.record.Headers = append(m.record.Headers, batch.RecordHeader{Key: []byte(h.Key), Value: h.Value})
+		m.record.Headers = make([]batch.RecordHeader, len(r.Headers))
+		for j, h := range r.Headers {
+			if names[h.Key] == nil {
+				names[h.Key] = []byte(h.Key)
+			}
+			m.record.Headers[j] = batch.RecordHeader{Key: names[h.Key], Value: h.Value}
 		}
 		c.messages[i] = m
 	}

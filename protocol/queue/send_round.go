@@ -259,7 +259,7 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 	to := kmsg.NewProduceRequestTopic()
 	to.Topic, to.TopicID = t.name, t.id
 	p := kmsg.NewProduceRequestTopicPartition()
-	p.Partition, p.Records = partition, slices.Clone(b) // a broker in this process writes into it
+	p.Partition, p.Records = partition, b
 	p.UnknownTags.Set(protocol.TagWantRepeated, nil)
 	to.Partitions = append(to.Partitions, p)
 	req.Topics = append(req.Topics, to)

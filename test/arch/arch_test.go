@@ -42,7 +42,7 @@ var only = []struct {
 			"server/acl", "server/admin", "cmd/balsa", "internal/rules/kafkaerr", "internal/client/operator",
 			"protocol/queue", "server/console", "server/internal/owner", "server/internal/parts",
 			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
-			"server/internal/remote",
+			"server/internal/remote", "server/internal/amqpserver", "internal/rules/routing",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
@@ -50,7 +50,8 @@ var only = []struct {
 		"github.com/twmb/franz-go/pkg/kgo",
 		[]string{
 			"cmd/balsa", "cmd/balsa/sharegroup", "internal/client/loadgen", "internal/client/schemas", "protocol/queue",
-			"server/sqs", "server/console", "internal/rules/kafkaerr",
+			"server/sqs", "server/console", "internal/rules/kafkaerr", "server/internal/amqpserver",
+			"internal/rules/routing", "server/internal/remote",
 		},
 		"the broker is no client of itself; front ends share only the type of records with package queue",
 	},
@@ -76,7 +77,10 @@ var only = []struct {
 	},
 	{
 		"balsa/server/access",
-		[]string{"server", "server/admin", "server/gateway", "server/handler", "server/sqs", "server/console"},
+		[]string{
+			"server", "server/admin", "server/gateway", "server/handler", "server/sqs", "server/console",
+			"server/internal/amqpserver",
+		},
 		"requests are allowed or refused in the front ends, not behind them",
 	},
 }
@@ -97,7 +101,7 @@ var narrow = map[string][]string{
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {
 		"raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts",
-		"server/peer", "internal/timers",
+		"server/peer", "internal/timers", "internal/wire",
 	},
 }
 
