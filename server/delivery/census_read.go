@@ -32,6 +32,32 @@ func (m *ttlMark) raise(to log.Offset) {
 	}
 }
 
+// ttlsAhead is the HighFrom of an ordered or filtered group in which records with a time to live may
+// wait. The index of such a group does not read a whole backlog, so a new leader would not find them.
+const ttlsAhead = 1
+
+// flagsTTLs says whether the group uses ttlsAhead.
+func (s *sharePartition) flagsTTLs() bool { return s.policy.Ordered || s.filter != nil }
+
+// flagTTLs sets ttlsAhead if the group needs it. The caller holds e.mu.
+func (e *Engine) flagTTLs(s *sharePartition) {
+	if s.flagsTTLs() && s.leader.Start() < e.ttls.end() && s.leader.StoredHighFrom() != ttlsAhead {
+		s.knowsTTLs = true
+		e.propose(s, s.leader.SetHighFrom(ttlsAhead))
+	}
+}
+
+// unflagTTLs clears ttlsAhead when all such records are finished. The caller holds e.mu.
+func (e *Engine) unflagTTLs(s *sharePartition) {
+	if start := s.leader.Start(); s.hasTTLFlag() && start > ttlsAhead && start >= e.ttls.end() {
+		e.propose(s, s.leader.SetHighFrom(start))
+	}
+}
+
+func (s *sharePartition) hasTTLFlag() bool {
+	return s.flagsTTLs() && s.leader.StoredHighFrom() == ttlsAhead
+}
+
 // ttlOf returns the time to live that a record asks for.
 func ttlOf(rec *batch.Record) (ms int64, ok bool) {
 	for _, h := range rec.Headers {

@@ -45,6 +45,7 @@ func (e *Engine) enforce(s *sharePartition) {
 	if c == nil {
 		return
 	}
+	e.flagTTLs(s)
 	now, wasBehind, before := e.Now().UnixMilli(), c.behind, c.decisions
 	more, err := e.readCensus(s, now)
 	if err != nil { // a fetch of these records reports it

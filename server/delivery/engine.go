@@ -158,6 +158,7 @@ func (e *Engine) Tick() {
 			e.countIndex(s, 0)
 			e.pruneIndex(s)
 			s.census.prune()
+			e.unflagTTLs(s)
 			e.wakeNextFetch(s)
 		}
 	}
@@ -211,6 +212,10 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		if c := s.leader.AdvanceStart(start); s.index != nil {
 			e.follow(s, c)
 		}
+	}
+	if !s.knowsTTLs && s.hasTTLFlag() {
+		s.knowsTTLs = true
+		e.ttls.raise(e.Log.ReadableEnd(false))
 	}
 	limited := e.updateIndex(s, changed, now)
 	if e.followClock(s, now); restored {

@@ -175,7 +175,7 @@ func (e *Engine) proposeHighFrom(s *sharePartition) {
 	// An uncommitted record may be replaced by one with high priority.
 	from := max(min(s.index.HighFrom(), e.Log.HighWatermark()), s.leader.Start(), 1)
 	if s.leader.Start() < e.ttls.end() {
-		from = min(from, s.leader.HighFrom()) // a new leader has to find the records with a time to live
+		from = max(s.leader.Start(), 1) // a new leader has to find the records with a time to live
 	}
 	if stored := s.leader.HighFrom(); from < stored || from >= stored+highFromStep {
 		e.propose(s, s.leader.SetHighFrom(from))

@@ -46,6 +46,7 @@ type sharePartition struct {
 
 	census    *census // nil while no record can expire and the queue has no limit of length
 	idleUntil int64   // until then a member counts as idle, in ms since 1970: see queueing.Grace
+	knowsTTLs bool    // Engine.ttls covers the records for which ttlsAhead was set
 	searched  bool    // a count has looked for records with a time to live
 
 	memory  *bounds.Account // of index; nil before the first countIndex

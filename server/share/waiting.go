@@ -77,6 +77,9 @@ func (l *Leader) Delay(records []Record) Change {
 // HighFrom returns the offset that SetHighFrom has set, or Start if that is larger.
 func (l *Leader) HighFrom() Offset { return max(l.p.highFrom, l.p.start) }
 
+// StoredHighFrom returns the offset that SetHighFrom has set, even below Start; 0: none.
+func (l *Leader) StoredHighFrom() Offset { return l.p.highFrom }
+
 // SetHighFrom notes that no record with high priority waits below an offset. A later leader looks
 // for such records from there on first.
 func (l *Leader) SetHighFrom(o Offset) Change {

@@ -1,0 +1,76 @@
+package delivery
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"balsa/internal/rules/queueing"
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/server/share"
+)
+
+// housekeep does the periodic work on a queue that nobody fetches from.
+func (f *fixture) housekeep() {
+	for range 20 {
+		f.engine.PassUnwanted()
+		f.engine.Tick()
+		f.engine.background.Wait()
+	}
+}
+
+// writeDeep writes a record with a time to live of a minute between two backlogs.
+func (f *fixture) writeDeep(r batch.Record) log.Offset {
+	const backlog = 2 * highFromStep
+	plain := withHeader(message("", strings.Repeat("x", 500)), "v", "yes")
+	f.many(backlog, plain)
+	f.housekeep()
+	f.write(nil, withHeader(withHeader(r, "v", "yes"), queueing.TTLHeader, "60000"))
+	f.engine.Enforce(backlog + 1)
+	f.many(backlog, plain)
+	f.housekeep()
+	return backlog
+}
+
+func (f *fixture) wantState(o log.Offset, want share.State) {
+	f.t.Helper()
+	if got := share.NewLeader(f.engine.replicated.stateOf(group)).At(o).State; got != want {
+		f.t.Errorf("offset %d is %v, want %v", o, got, want)
+	}
+}
+
+func TestNewLeaderFindsATTLInABacklog(t *testing.T) {
+	for name, set := range map[string]func(*GroupConfig){
+		"plain":    func(*GroupConfig) {},
+		"fair":     func(c *GroupConfig) { c.Fair = true },
+		"ranks":    func(c *GroupConfig) { c.Queue.MaxPriority = 9 },
+		"ordered":  func(c *GroupConfig) { c.Policy.Ordered = true },
+		"filtered": func(c *GroupConfig) { c.Filter = `{"v":["yes"]}` },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newRuledFixture(t, noRules())
+			f.reconfigure(set)
+			o := f.writeDeep(message("", ""))
+			f.failOver()
+			f.housekeep()
+			f.wantState(o, share.Available)
+			f.advance(time.Minute)
+			f.housekeep()
+			f.wantState(o, share.Archived)
+		})
+	}
+}
+
+func TestTTLAfterADelayOutlivesTwoLeaders(t *testing.T) {
+	f := newRuledFixture(t, noRules())
+	o := f.writeDeep(withHeader(message("", ""), DelayHeader, "60000"))
+	for _, want := range []share.State{share.Available, share.Archived} {
+		f.failOver()
+		f.housekeep()
+		f.advance(time.Minute)
+		f.acquire("m", 1) // reads the record whose delay has ended
+		f.housekeep()
+		f.wantState(o, want)
+	}
+}
