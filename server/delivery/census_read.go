@@ -209,6 +209,11 @@ func (s *sharePartition) deadlineOf(rec *batch.Record, received int64, span *rea
 		return 0
 	}
 	due := max(received, min(deliverAt(rec, received, span.delay), received+span.longest))
+	if s.leader.Counts().Delayed > 0 {
+		if r := s.leader.At(rec.Offset); r.State == share.Available && r.DeliveryCount == 0 {
+			due = max(due, r.Until) // queue.delay.ms may have been lowered since
+		}
+	}
 	if received < s.idleUntil || due > received { // a member may be idle when the delay ends
 		ttl = max(ttl, graceMs)
 	}

@@ -74,3 +74,17 @@ func TestTTLAfterADelayOutlivesTwoLeaders(t *testing.T) {
 		f.wantState(o, want)
 	}
 }
+
+func TestLoweredQueueDelayExpiresNothingEarly(t *testing.T) {
+	rules := noRules()
+	rules.TTL = time.Minute.Milliseconds()
+	f := newRuledFixture(t, rules)
+	f.engine.Delay = func() time.Duration { return 15 * time.Minute }
+	f.produce("a")
+	f.want("during the delay", f.acquire("m", 1))
+	f.engine.Delay = func() time.Duration { return 0 }
+	f.advance(2 * time.Minute)
+	f.want("during the delay", f.acquire("m", 1))
+	f.advance(13 * time.Minute)
+	f.want("after the delay", f.acquire("m", 1), "0/1")
+}
