@@ -81,6 +81,7 @@ func (e *Engine) readCensus(s *sharePartition, now int64) (more bool, err error)
 		return false, nil
 	}
 	span := e.findDelays(readSpan{from: c.next, to: end})
+	span.now = max(span.now, now) // the clock may just have been set back
 	if !eager {
 		if at, err := e.firstReceipt(span); err != nil || at+c.rules.TTL > now {
 			c.readAt = at + c.rules.TTL

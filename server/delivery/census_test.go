@@ -88,3 +88,15 @@ func TestLoweredQueueDelayExpiresNothingEarly(t *testing.T) {
 	f.advance(13 * time.Minute)
 	f.want("after the delay", f.acquire("m", 1), "0/1")
 }
+
+func TestCensusIgnoresAClockSetDuringAnUpdate(t *testing.T) {
+	f := newRuledFixture(t, noRules())
+	f.write(nil, withHeader(message("", ""), queueing.TTLHeader, "60000"))
+	f.engine.Enforce(1)
+	s := f.partition()
+	f.engine.mu.Lock()
+	defer f.engine.mu.Unlock()
+	f.advance(time.Hour) // followClock has not seen this time
+	f.engine.enforce(s)
+	f.wantState(0, share.Available)
+}

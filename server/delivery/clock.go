@@ -69,7 +69,7 @@ func (s *readSpan) receivedAt(ms int64) int64 {
 // call. The caller holds e.mu.
 func (e *Engine) followClock(s *sharePartition, now time.Time) {
 	step := s.steps.Next(now)
-	if step == 0 {
+	if s.now = now.UnixMilli(); step == 0 {
 		return
 	}
 	s.census = nil // its deadlines are by the old clock

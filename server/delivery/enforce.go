@@ -39,14 +39,15 @@ func (e *Engine) updateCensus(s *sharePartition) {
 	}
 }
 
-// enforce makes one step. The caller holds e.mu.
+// enforce makes one step. It does not read the clock, which may have been set since followClock.
+// The caller holds e.mu.
 func (e *Engine) enforce(s *sharePartition) {
 	c := s.census
 	if c == nil {
 		return
 	}
 	e.flagTTLs(s)
-	now, wasBehind, before := e.Now().UnixMilli(), c.behind, c.decisions
+	now, wasBehind, before := s.now, c.behind, c.decisions
 	more, err := e.readCensus(s, now)
 	if err != nil { // a fetch of these records reports it
 		c.readAt = now + censusRetryMs

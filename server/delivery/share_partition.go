@@ -60,6 +60,7 @@ type sharePartition struct {
 	deliveryLimit int16
 
 	steps              timers.Steps
+	now                int64 // at the last followClock, in ms since 1970
 	timer              *time.Timer
 	timerAt            int64        // when it fires, in ms since 1970; 0: it is not set
 	writingDeadLetters bool         // a goroutine writes them
