@@ -18,6 +18,10 @@ const (
 	graceMs = int64(queueing.Grace / time.Millisecond)
 	// censusRetryMs is the pause after a failed read.
 	censusRetryMs = 1000
+	// From longTTLMs on, a queue's time to live ends at a multiple of longTTLStepMs. Otherwise an
+	// expiring backlog would cost an entry and a write of dead letters for each millisecond.
+	longTTLMs     = 60_000
+	longTTLStepMs = 100
 )
 
 // ttlMark is the offset after the last known record with a queueing.TTLHeader. Each read for an
@@ -218,5 +222,9 @@ func (s *sharePartition) deadlineOf(rec *batch.Record, received int64, span *rea
 	if received < s.idleUntil || due > received { // a member may be idle when the delay ends
 		ttl = max(ttl, graceMs)
 	}
-	return max(due+ttl, atOnce)
+	deadline := max(due+ttl, atOnce)
+	if ttl >= longTTLMs && ttl == s.config.Queue.TTL {
+		return (deadline + longTTLStepMs - 1) / longTTLStepMs * longTTLStepMs
+	}
+	return deadline
 }

@@ -100,3 +100,24 @@ func TestCensusIgnoresAClockSetDuringAnUpdate(t *testing.T) {
 	f.engine.enforce(s)
 	f.wantState(0, share.Available)
 }
+
+func TestLongRetentionExpiresInFewEntries(t *testing.T) {
+	rules := noRules()
+	rules.TTL = time.Hour.Milliseconds()
+	f := newRuledFixture(t, rules)
+	for range 1000 {
+		f.produce("a")
+		f.advance(time.Millisecond)
+	}
+	f.advance(time.Hour - time.Second)
+	for range 2000 {
+		f.engine.Tick()
+		f.advance(time.Millisecond)
+	}
+	f.wantWaiting(0)
+	f.log.mu.Lock()
+	defer f.log.mu.Unlock()
+	if n := len(f.log.entries); n > 20 {
+		t.Errorf("%d entries for the messages of one second", n)
+	}
+}
