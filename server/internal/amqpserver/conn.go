@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// closeTimeout is how long a client has to answer connection.close, or to read the last frames.
+	// closeTimeout is how long a client has to answer connection.close.
 	closeTimeout = time.Second
-	// finishTimeout bounds how long a closing connection waits for room on a full disk.
+	// finishTimeout bounds how long a closing connection waits for room on a full disk, and for its
+	// client to read.
 	finishTimeout = queue.DefaultPatience + 5*time.Second
 )
 
@@ -72,13 +73,11 @@ func (c *conn) serve() {
 	late := time.AfterFunc(finishTimeout, c.cut)
 	defer late.Stop()
 	c.release()
-	late.Reset(closeTimeout)
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if asked {
-		c.send(0, &amqp.ConnectionCloseOK{})
+		c.reply(0, &amqp.ConnectionCloseOK{})
 	}
 	c.finishOutput()
+	_ = c.socket.Conn.Close() // ends TLS in order; the socket may be cut already
 }
 
 // readLoop handles frames until the connection ends. It returns true if the client waits for

@@ -2,10 +2,12 @@ package amqpserver
 
 import (
 	"cmp"
+	"context"
 	"strings"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/internal/timers"
 	"balsa/server/access"
 )
 
@@ -47,7 +49,16 @@ func (s *Server) decide(client *Client, batch []operation) {
 	for i, op := range batch {
 		ops[i] = op.Operation
 	}
-	results, err := routing.Do(s.life, send, ops...)
+	// The clients of an isolated node go on elsewhere. A deletion that arrived after its return could
+	// undo their later declarations.
+	ctx, cancel := context.WithCancel(s.life)
+	defer cancel()
+	go timers.Every(ctx, contactInterval, func() {
+		if s.Contact.Isolated() {
+			cancel()
+		}
+	})
+	results, err := routing.Do(ctx, send, ops...)
 	for i, op := range batch {
 		if i < len(results) {
 			op.result <- results[i]

@@ -139,8 +139,10 @@ func (c *conn) startHeartbeats() {
 	})
 }
 
-// finishOutput waits until the last frame is written. The caller holds c.mu.
+// finishOutput waits until the last frame is written.
 func (c *conn) finishOutput() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.closing = true; c.output.beat != nil {
 		c.output.beat.Stop()
 	}
