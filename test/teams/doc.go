@@ -5,6 +5,9 @@
 // Then B's records, counts and deletions must be what they would be without A, and A must not have
 // seen a byte that it may not read. Each subset has a pair of teams of its own on the same node.
 //
+// TestAMQP tries each method of AMQP in turn. It must succeed with the rights that it needs, and
+// only with them. TestAMQPOwners checks for whom the broker routes.
+//
 //	go test ./test/teams -seed 7
 //	go test ./test/teams -run 'TestTeams/read\+write$'
 //

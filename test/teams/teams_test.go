@@ -75,6 +75,7 @@ type node struct {
 	admin  string // for Kafka clients without a user, who are super users
 	kafka  string // for Kafka clients with a password
 	sqs    string
+	amqp   string
 	web    string // the admin port
 }
 
@@ -83,15 +84,17 @@ func startNode(t *testing.T) *node {
 	dir := t.TempDir()
 	binary, err := harness.Build(dir)
 	must(t, err)
-	ports, err := harness.FreePorts(2)
+	ports, err := harness.FreePorts(3)
 	must(t, err)
 	n := &node{binary: binary, kafka: fmt.Sprint("127.0.0.1:", ports[0]), web: fmt.Sprint("127.0.0.1:", ports[1])}
+	n.amqp = fmt.Sprint("127.0.0.1:", ports[2])
 	fixture.Start(t, harness.Options{Binary: binary, Dir: dir, Nodes: 1, SQS: true, Command: func(h *harness.Node) []string {
 		n.admin, n.sqs = h.Address, h.SQS
 		return []string{
 			binary, "server", "--data-dir", h.DataDir, "--log-level", "error", "--group-initial-rebalance-delay", "0s",
 			"--listeners", "PLAINTEXT://" + n.admin + " SASL_PLAINTEXT://" + n.kafka, "--sasl-mechanisms", "SCRAM-SHA-256",
 			"--authorize", "--super-users", "User:ANONYMOUS", "--sqs-listen", n.sqs, "--admin-listen", n.web,
+			"--amqp-listen", n.amqp,
 		}
 	}})
 	return n
