@@ -6,7 +6,8 @@
 // TestHurtHandshakes does the same with a thousand connections that never authenticate.
 // TestHurtCrowds does it with costly patterns and with many connections to each port; each is a row
 // in crowds. TestHurtLimits lets one user reach each limit of package bounds beside another user;
-// each is a row in limitCases. TestHurtController floods the controller.
+// each is a row in limitCases. TestHurtController floods the controller. TestHurtAMQP has a node and
+// two users for each row in amqpCases.
 //
 // The tests take some minutes, need Linux, and have the build tag "hurt":
 //

@@ -123,6 +123,9 @@ var limitCases = map[bounds.Kind]limitCase{
 	bounds.ShareSessions:     {adder: each(func(u *user, n int) error { return u.openSession(n, 1) })},
 	bounds.SessionPartitions: {adder: each(func(u *user, n int) error { return u.openSession(n, 1000) })},
 	bounds.WaitingCalls:      {adder: addWaitingCalls},
+	bounds.Routing:           {adder: addBindings},
+	bounds.AMQPChannels:      {adder: addChannels},
+	bounds.AMQPMessages:      {adder: getLargerMessages},
 }
 
 func addACLs(u *user, n int) error {

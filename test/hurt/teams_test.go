@@ -30,21 +30,22 @@ const password = "a password"
 // teams is a node with the users a and b. Each has all rights on the names that begin with its own.
 type teams struct {
 	*fixture.Fixture
-	node        *harness.Node
-	secure, sqs string
+	node              *harness.Node
+	secure, sqs, amqp string
 }
 
 func newTeams(t *testing.T, flags ...string) *teams {
 	f := fixture.New(t, fixture.Options{Name: "hurt"})
 	binary, err := harness.Build(f.Dir)
 	f.Must(err)
-	ports, err := harness.FreePorts(2)
+	ports, err := harness.FreePorts(3)
 	f.Must(err)
 	s := &teams{Fixture: f, secure: fmt.Sprint("127.0.0.1:", ports[0]), sqs: fmt.Sprint("127.0.0.1:", ports[1])}
+	s.amqp = fmt.Sprint("127.0.0.1:", ports[2])
 	f.Use("", harness.Options{Nodes: 1, Command: func(n *harness.Node) []string {
 		return append([]string{
 			"prlimit", "--as=" + addressSpace, binary, "server", "--data-dir", n.DataDir, "--sqs-listen", s.sqs,
-			"--authorize", "--super-users", "User:ANONYMOUS", "--listeners",
+			"--amqp-listen", s.amqp, "--authorize", "--super-users", "User:ANONYMOUS", "--listeners",
 			fmt.Sprintf("ADMIN://%s,protocol=PLAINTEXT TEAMS://%s,protocol=SASL_PLAINTEXT,mechanisms=PLAIN",
 				n.Address, s.secure),
 		}, flags...)
