@@ -64,7 +64,8 @@ func TestAMQPPasswords(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
-	if _, err := amqpclient.Dial(t, amqpclient.Options{Address: o.Address, User: "ann", Password: "secret"}); err == nil {
+	plaintext := amqpclient.Options{Address: o.Address, User: "ann", Password: "secret"}
+	if _, err := amqpclient.Dial(t, plaintext); err == nil {
 		t.Error("a client without TLS has got in")
 	}
 	o.Mechanism, o.User, o.Password = "PLAIN", "ann", "secret"

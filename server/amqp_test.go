@@ -299,7 +299,8 @@ func (n amqpNode) sixPartitions() {
 	if err != nil || slices.ContainsFunc(stored, func(p queue.Stored) bool { return p.End == 0 }) {
 		n.Errorf("some partition is empty: %+v, %v", stored, err)
 	}
-	if ok := n.Do(&amqp.QueueDeclare{Queue: "wide", Durable: true}).Method.(*amqp.QueueDeclareOK); ok.Messages != count {
+	ok := n.Do(&amqp.QueueDeclare{Queue: "wide", Durable: true}).Method.(*amqp.QueueDeclareOK)
+	if ok.Messages != count {
 		n.Errorf("the queue counts %d messages, want %d", ok.Messages, count)
 	}
 	n.Do(&amqp.BasicQos{Count: 4}, &amqp.BasicConsume{Queue: "wide", Consumer: "worker"})

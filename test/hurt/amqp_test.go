@@ -46,7 +46,7 @@ func TestHurtAMQP(t *testing.T) {
 			b.connect().Do(&amqp.QueueDeclare{Queue: "b-new"}, &amqp.BasicConsume{Queue: "b-new"})
 			memory, err := harness.PeakMemory(s.node.PID())
 			b.must(err)
-			t.Logf("the other user's slowest message took %v; node had %d MiB", slowest.Round(time.Millisecond), memory>>20)
+			t.Logf("b's slowest message took %v; node had %d MiB", slowest.Round(time.Millisecond), memory>>20)
 		})
 	}
 }

@@ -31,7 +31,8 @@ func newAMQPPair(t *testing.T, n *node, number int, r rights) amqpPair {
 }
 
 func (p amqpPair) connect(user, vhost string) *amqpclient.Conn {
-	return amqpclient.Connect(p.t, amqpclient.Options{Address: p.node.amqp, User: user, Password: password, VHost: vhost})
+	o := amqpclient.Options{Address: p.node.amqp, User: user, Password: password, VHost: vhost}
+	return amqpclient.Connect(p.t, o)
 }
 
 // arguments makes a table of names and values.
@@ -192,7 +193,7 @@ func (p amqpPair) tryKafkaPort() {
 	theirs, ours := named(p.b+"kafka-"+p.phase), named(p.a+"events")
 	p.connB.Do(fanout(theirs.Name), declare(theirs.Name))
 	super, holder := routing.Owner{Super: true}, routing.Holder{Number: 1}
-	redirected := &routing.Exchange{Name: theirs, Type: routing.Fanout, Policy: arguments(routing.ArgAlternate, ours.Name)}
+	policy := &routing.Exchange{Name: theirs, Type: routing.Fanout, Policy: arguments(routing.ArgAlternate, ours.Name)}
 	for _, c := range []struct {
 		allowed bool
 		verb    routing.Verb
@@ -200,7 +201,7 @@ func (p amqpPair) tryKafkaPort() {
 	}{
 		{may(read), routing.Declare, &routing.Binding{Source: theirs, Destination: p.a + "inbox", Owner: super}},
 		{may(write), routing.Declare, &routing.Binding{Source: ours, Destination: theirs.Name, Owner: super}},
-		{may(create) && may(alterConfigs) && may(read), routing.SetPolicy, redirected},
+		{may(create) && may(alterConfigs) && may(read), routing.SetPolicy, policy},
 		{may(create) && may(alterConfigs) && may(read) && p.allGroups, routing.SetPolicy, &routing.Queue{Name: theirs}},
 		{false, routing.Declare, &routing.Consumer{Queue: theirs, ID: holder, Exclusive: true}},
 		{false, routing.Declare, &routing.Queue{Name: ours, Exclusive: holder}},
