@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,6 +43,9 @@ type Queues struct {
 
 	atJobsLevel atomic.Bool // see needJobsLevel
 
+	// decoding bounds the fetches that decompress at once. More would only take more memory.
+	decoding chan struct{}
+
 	rotations rotations
 	sends     rounds[string, *sendCall] // by queue
 	acks      rounds[ackKey, *ackCall]
@@ -56,6 +60,7 @@ const DefaultPatience = 30 * time.Second
 // New returns the queues of the cluster that a client is connected to.
 func New[B kmsg.Requestor](client Client[B]) *Queues {
 	q := &Queues{client: client, broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) }, near: -1}
+	q.decoding = make(chan struct{}, runtime.GOMAXPROCS(0))
 	if c, ok := any(client).(nearClient); ok {
 		q.near = c.Node()
 	}

@@ -189,7 +189,9 @@ func (m *Member) acquired(
 				}
 				continue
 			}
+			m.queues.decoding <- struct{}{}
 			records, failed := recordsOf(topic, p)
+			<-m.queues.decoding
 			if failed != nil {
 				err = fmt.Errorf("read records of %v: %w", from, failed)
 			}

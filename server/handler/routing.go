@@ -55,7 +55,7 @@ func (b *Broker) decideRouting(
 		switch {
 		case results[i] != nil:
 		case err != nil:
-			results[i] = amqp.Errorf(amqp.InternalError, "%v", err)
+			results[i] = routing.Failure(err)
 		default:
 			results[i], decided = decided[0], decided[1:]
 		}

@@ -163,7 +163,8 @@ func (p *planner) remove(e Entry) bool {
 func (p *planner) successor(entry Entry) Owner {
 	current, next := entry.owner(), p.Entry.owner()
 	link, declares := LinkOf(p.Entry)
-	if p.Verb == Verify || !declares || current.Super {
+	stored, _ := LinkOf(entry)
+	if p.Verb == Verify || !declares || link.To != stored.To || current.Super {
 		return current
 	}
 	if current.Deleted || next.User != current.User && link.To.Name != "" {

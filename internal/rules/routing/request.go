@@ -17,7 +17,7 @@ import (
 // Tag is the tagged field by which the topology is changed and read with Kafka's requests. In
 // IncrementalAlterConfigs it has Operations, and in the response Results. In DescribeCluster it has
 // no value, and in the response Entries.
-const Tag = 10040
+const Tag = 10050
 
 // MaxOperations bounds the operations of one request.
 const MaxOperations = 128
@@ -86,7 +86,8 @@ func OperationsIn(req *kmsg.IncrementalAlterConfigsRequest) (ops Operations) {
 	return ops
 }
 
-// Send sends a request to a cluster. Do takes the method Request of a client.
+// Send sends a request to a cluster. With franz-go it must be the method Request of a broker, because
+// that of the client drops tagged fields.
 type Send func(context.Context, kmsg.Request) (kmsg.Response, error)
 
 // Do has a cluster decide operations. When it returns, all live brokers route by the result. After
@@ -114,6 +115,14 @@ func Do(ctx context.Context, send Send, ops ...Operation) (all Results, _ error)
 		all = append(all, results...)
 	}
 	return all, nil
+}
+
+// Failure returns an error of Do as the result of an operation.
+func Failure(err error) *amqp.Error {
+	if errors.Is(err, ErrUnsupported) {
+		return amqp.Errorf(amqp.NotImplemented, "%v", err)
+	}
+	return amqp.Errorf(amqp.InternalError, "%v", err)
 }
 
 // Describe returns the part of a cluster's topology that the user may see.

@@ -77,7 +77,7 @@ func (ch *channel) submit(cmd command) {
 	c := ch.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if ch.busy || !isQuick(cmd.method) || cmd.publishing != nil && c.sending >= maxSending {
+	if ch.busy || !isQuick(cmd.method) {
 		ch.enqueue(cmd)
 		return
 	}

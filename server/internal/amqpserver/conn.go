@@ -32,6 +32,8 @@ type conn struct {
 	alive  context.Context // ends when the socket is closed
 	cut    context.CancelFunc
 
+	refetching chan struct{} // a semaphore for one consumer: see fetchAgain
+
 	session // does not change once opened is set
 
 	mu        sync.Mutex // guards the fields below
@@ -49,7 +51,7 @@ type conn struct {
 func newConn(s *Server, socket *netio.Accepted) *conn {
 	c := &conn{server: s, socket: socket, id: s.newHolder(), channels: map[uint16]*channel{}}
 	c.frames = amqp.Reader{Source: c, Limit: maxHandshakeFrame}
-	c.progress.L = &c.mu
+	c.progress.L, c.refetching = &c.mu, make(chan struct{}, 1)
 	c.alive, c.cut = context.WithCancel(s.life)
 	context.AfterFunc(c.alive, socket.Cut)
 	return c

@@ -32,10 +32,11 @@ func (c credit) left() int {
 
 // consumer fetches messages from a queue, and pushes them to its client.
 type consumer struct {
-	channel *channel
-	tag     string
-	noAck   bool
-	entry   routing.Consumer
+	channel  *channel
+	tag      string
+	noAck    bool
+	entry    routing.Consumer
+	receiver receiver // used by run only
 
 	running context.Context
 	stop    context.CancelFunc
@@ -111,46 +112,69 @@ func (c *consumer) awaitDemand() int {
 // the others. So a fetch may bring too much, and the rest goes back.
 func (c *consumer) run() {
 	defer close(c.ended)
-	var r receiver
-	defer r.leave()
-	conn, name := c.channel.conn, c.entry.Queue
-	quorum := conn.server.state().Queue(name.Topic()).Quorum()
+	defer c.receiver.leave()
+	needed := 0
 	for n := c.awaitDemand(); n > 0; n = c.awaitDemand() {
-		messages, err := r.receive(c.running, conn, name, n, fetchWait)
-		if err != nil && c.running.Err() == nil && !queue.Temporary(err) && !isNotFound(err) {
+		if needed == 0 {
+			needed = c.fetch(n, fetchWait)
+		} else {
+			needed = c.fetchAgain(n, needed)
+		}
+	}
+}
+
+// fetch fetches and delivers up to n messages. If the consumer must pause, it returns the bytes of
+// output that the next attempt needs, and otherwise 0.
+func (c *consumer) fetch(n int, wait time.Duration) (needed int) {
+	conn, name := c.channel.conn, c.entry.Queue
+	messages, err := c.receiver.receive(c.running, conn, name, n, wait)
+	if err != nil {
+		if c.running.Err() == nil && !queue.Temporary(err) && !isNotFound(err) {
 			conn.mu.Lock()
 			c.channel.failLater(queueError(name, err), consumeID)
 			conn.mu.Unlock()
-			return
 		}
-		rest, starved := c.deliver(messages, quorum)
-		needed := 0
-		if len(rest) > 0 {
-			needed = len(rest[0].Value)
-		}
-		clear(messages[:len(messages)-len(rest)])
-		if r.returnUnseen(conn, rest); starved || err != nil {
-			c.awaitRoom(needed)
-		}
+		timers.Sleep(c.running, fetchPause)
+		return 0
 	}
+	rest, starved := c.deliver(messages)
+	if starved && len(rest) > 0 {
+		needed = len(rest[0].Value) + 1
+	}
+	clear(messages[:len(messages)-len(rest)])
+	c.receiver.returnUnseen(conn, rest)
+	return needed
 }
 
-// awaitRoom pauses, and then waits until the output has room for a message of some size.
-func (c *consumer) awaitRoom(bytes int) {
-	for conn := c.channel.conn; timers.Sleep(c.running, fetchPause); conn.server.evictStalled() {
+// fetchAgain is fetch after memory was short. The consumers of a connection try one at a time, or all
+// of them would fetch their large messages for the room of one.
+func (c *consumer) fetchAgain(n, needed int) int {
+	conn := c.channel.conn
+	timers.Sleep(c.running, fetchPause)
+	select {
+	case conn.refetching <- struct{}{}:
+		defer func() { <-conn.refetching }()
+	case <-c.running.Done():
+		return 0
+	}
+	for ; c.running.Err() == nil; timers.Sleep(c.running, roomPause) {
 		conn.mu.Lock()
-		room := conn.hasOutputRoom(bytes)
+		room := conn.hasOutputRoom(needed)
 		conn.mu.Unlock()
 		if room {
-			return
+			return c.fetch(n, 0)
 		}
+		conn.server.evictStalled()
 	}
+	return 0
 }
 
 // deliver sends as many messages as the client takes. starved says that memory is short.
-func (c *consumer) deliver(messages []queue.Message, quorum bool) (rest []queue.Message, starved bool) {
+func (c *consumer) deliver(messages []queue.Message) (rest []queue.Message, starved bool) {
 	ch, conn := c.channel, c.channel.conn
-	if !conn.server.Machine.Image().Routing.Has(&c.entry) { // they may be of a new queue with this name
+	topology := conn.server.Machine.Image().Routing
+	quorum := topology.Queue(c.entry.Queue.Topic()).Quorum()
+	if !topology.Has(&c.entry) { // they may be of a new queue with this name
 		return messages, true
 	}
 	conn.mu.Lock()

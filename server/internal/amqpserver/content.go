@@ -44,13 +44,26 @@ func (ch *channel) handleMethod(f amqp.Frame, cmd *command) *amqp.Error {
 	case *amqp.ChannelCloseOK: // at once, because channel.open may follow
 		ch.forgetIfClosing()
 	default:
-		cmd.bytes = commandBytes + decodedRatio*len(f.Payload)
-		if err := ch.conn.reserve(cmd.bytes, !isQuick(cmd.method)); err != nil {
-			return err
+		if len(f.Payload) > smallMethod || !ch.isReadyFor(cmd.method) {
+			cmd.bytes = commandBytes + decodedRatio*len(f.Payload)
+			if err := ch.conn.reserve(cmd.bytes); err != nil {
+				return err
+			}
 		}
 		ch.submit(*cmd)
 	}
 	return nil
+}
+
+// smallMethod is the size of a method that needs no memory of its own if it runs next. So a client
+// can consume while its publishes wait.
+const smallMethod = 256
+
+// isReadyFor says whether a method would run next, and has room for its answer.
+func (ch *channel) isReadyFor(m amqp.Method) bool {
+	ch.conn.mu.Lock()
+	defer ch.conn.mu.Unlock()
+	return len(ch.commands) == 0 && (isQuick(m) || ch.conn.hasOutputRoom(0))
 }
 
 func (ch *channel) handleHeader(f amqp.Frame) (err *amqp.Error) {
@@ -68,7 +81,7 @@ func (ch *channel) handleHeader(f amqp.Frame) (err *amqp.Error) {
 		return nil
 	}
 	p.bytes = commandBytes + decodedRatio*len(f.Payload) + int(a.missing)
-	if err := ch.conn.reserve(p.bytes, true); err != nil {
+	if err := ch.conn.reserve(p.bytes); err != nil {
 		return err
 	}
 	p.Body = make([]byte, 0, a.missing)

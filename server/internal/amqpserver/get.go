@@ -31,6 +31,7 @@ func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
 	if refused := cmp.Or(c.checkGroup(name), ch.server.use(name)); refused != nil {
 		return refused
 	}
+	c.awaitOutput()
 	var messages []queue.Message
 	var err error
 	var wait time.Duration
@@ -60,8 +61,11 @@ func (ch *channel) sendGot(from routing.Name, m *queue.Message, noAck bool) *amq
 	content := contentOf(m, from, ch.server.state().Queue(from.Topic()).Quorum())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.writable() || !c.hasOutputRoom(len(content.Body)) {
-		return amqp.Errorf(amqp.ResourceError, "the node has no memory for a message of %d bytes", len(content.Body))
+	if !c.writable() {
+		return amqp.Errorf(amqp.ConnectionForced, "the connection has ended")
+	}
+	if err := c.checkOutbound(len(content.Body)); err != nil {
+		return amqp.Errorf(amqp.ResourceError, "%v", err)
 	}
 	if err := c.take(unackedBytes); err != nil {
 		return err

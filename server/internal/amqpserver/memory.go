@@ -46,15 +46,15 @@ type memory struct {
 	reservedSince time.Time // since when reserved is large and has hardly fallen; zero: it is small
 }
 
-// reserve takes memory for a command. It waits for room, and only the reader calls it. A command
-// that may be answered also waits for room in the output.
-func (c *conn) reserve(bytes int, answered bool) *amqp.Error {
+// reserve takes memory for a command. It waits for room, also in the output. Only the reader calls it.
+func (c *conn) reserve(bytes int) *amqp.Error {
 	for waited := time.Duration(0); ; waited += roomPause {
-		if ok, err := c.tryReserve(bytes, answered); ok || err != nil {
+		if ok, err := c.tryReserve(bytes); ok || err != nil {
 			return err
 		}
 		c.server.evictStalled()
-		if waited >= roomTimeout || !timers.Sleep(c.alive, roomPause) {
+		hopeless := int64(bytes) > c.server.inbound.Limit()
+		if hopeless || waited >= roomTimeout || !timers.Sleep(c.alive, roomPause) {
 			if err := c.server.inbound.Check(c.user, int64(bytes)); err != nil {
 				return amqp.Errorf(amqp.ResourceError, "%v", err)
 			}
@@ -62,11 +62,11 @@ func (c *conn) reserve(bytes int, answered bool) *amqp.Error {
 	}
 }
 
-func (c *conn) tryReserve(bytes int, answered bool) (bool, *amqp.Error) {
+func (c *conn) tryReserve(bytes int) (bool, *amqp.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	fits := func() bool { return c.reserved+bytes <= freeBytes || c.server.inbound.Fits(c.user, int64(bytes)) }
-	for !c.closing && (c.queued >= maxQueued || c.queued+c.sending > 0 && !fits() || answered && !c.hasOutputRoom(0)) {
+	for !c.closing && (c.queued >= maxQueued || c.queued+c.sending > 0 && !fits() || !c.hasOutputRoom(0)) {
 		c.progress.Wait()
 	}
 	if c.reserved+bytes > maxReserved {
@@ -124,11 +124,16 @@ func (s *Server) evictStalled() {
 // beginSending waits until the connection may hand another message to an outbox. The caller holds
 // c.mu.
 func (c *conn) beginSending(bytes int) {
-	for c.sending >= maxSending || c.sending > freeBytes && !c.server.inbound.Fits(c.user, int64(bytes)) {
+	for !c.canSend(c.sending, bytes) {
 		c.progress.Wait()
 	}
 	c.sending += bytes
 	c.server.inbound.Add(c.user, int64(bytes))
+}
+
+// canSend says whether a message may follow some bytes that are being sent.
+func (c *conn) canSend(sending, bytes int) bool {
+	return sending <= freeBytes || sending < maxSending && c.server.inbound.Fits(c.user, int64(sending-c.sending+bytes))
 }
 
 // endSending is the end of beginSending. The caller holds c.mu.
@@ -149,8 +154,15 @@ func (c *conn) countOutput(bytes int) {
 
 // hasOutputRoom says whether the output may grow by a message of some size. The caller holds c.mu.
 func (c *conn) hasOutputRoom(bytes int) bool {
-	unsent := c.output.unsent
-	return unsent+bytes <= freeBytes || unsent < maxOutput/2 && c.server.outbound.Fits(c.user, int64(bytes)+1)
+	return c.output.unsent < maxOutput/2 && c.checkOutbound(bytes) == nil
+}
+
+// checkOutbound refuses more output if the node's limit has no room for it. The caller holds c.mu.
+func (c *conn) checkOutbound(bytes int) error {
+	if c.output.unsent+bytes <= freeBytes {
+		return nil
+	}
+	return c.server.outbound.Check(c.user, int64(bytes)+1)
 }
 
 // take takes memory for a channel, a consumer or unacknowledged messages.

@@ -63,7 +63,7 @@ func (s *Server) decide(client *Client, batch []operation) {
 		if i < len(results) {
 			op.result <- results[i]
 		} else {
-			op.result <- amqp.Errorf(amqp.InternalError, "%v", err)
+			op.result <- routing.Failure(err)
 		}
 	}
 }

@@ -139,6 +139,15 @@ func (c *conn) startHeartbeats() {
 	})
 }
 
+// awaitOutput waits until the client has read most of its frames.
+func (c *conn) awaitOutput() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.writable() && c.output.unsent >= busyOutput {
+		c.progress.Wait()
+	}
+}
+
 // finishOutput waits until the last frame is written.
 func (c *conn) finishOutput() {
 	c.mu.Lock()

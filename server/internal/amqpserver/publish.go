@@ -3,6 +3,7 @@ package amqpserver
 import (
 	"cmp"
 	"container/list"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -43,7 +44,7 @@ func (ch *channel) publish(m *amqp.BasicPublish, p *publishing) *amqp.Error {
 	}
 	if ch.tx != nil {
 		ch.deferPublish(p)
-	} else {
+	} else if !ch.forwardLater(p) {
 		ch.forward(p)
 	}
 	return nil
@@ -95,6 +96,21 @@ func (c *conn) route(p *publishing) (err *amqp.Error) {
 			"vhost", c.vhost, "exchange", p.route.Dormant.From.Name, "destination", p.route.Dormant.To.Name)
 	}
 	return err
+}
+
+// forwardLater makes forward the channel's next command, if it would wait. The reader must go on,
+// because acknowledgements on other channels may free the disk.
+func (ch *channel) forwardLater(p *publishing) bool {
+	c := ch.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.canSend(c.sending+p.bytes*max(len(p.route.Queues)-1, 0), p.bytes) {
+		return false
+	}
+	c.countReserved(p.bytes)
+	c.queued += p.bytes
+	ch.commands = slices.Insert(ch.commands, 0, command{run: func() { ch.forward(p) }, bytes: p.bytes})
+	return true
 }
 
 // forward hands a routed message to the outboxes of its queues.

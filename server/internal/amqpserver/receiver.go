@@ -105,7 +105,29 @@ func contentOf(m *queue.Message, from routing.Name, quorum bool) routing.Message
 	if p := &content.Properties; quorum && m.Deliveries > 1 {
 		p.SetHeaders(p.Headers().With("x-delivery-count", int64(m.Deliveries-1)))
 	}
+	size := 0
+	for _, h := range m.Headers {
+		size += fieldOverhead + len(h.Key) + len(h.Value)
+	}
+	if size > maxFrame/2 && len(content.Properties.Encode()) > maxFrame {
+		content.Properties.SetHeaders(fitting(content.Properties.Headers()))
+	}
 	return content
+}
+
+// fieldOverhead is the size of a string field without its name and value.
+const fieldOverhead = 6
+
+// fitting leaves out the headers that no frame has room for, and counts them in another header. Clients
+// would close the connection at each delivery of such a message.
+func fitting(headers amqp.Table) (kept amqp.Table) {
+	room := maxFrame - amqp.MinFrameSize // the rest is for the other properties
+	for _, f := range headers {
+		if size := len(amqp.Table{f}.Encode()); size <= room {
+			kept, room = append(kept, f), room-size
+		}
+	}
+	return kept.With("balsa.dropped.headers", int64(len(headers)-len(kept)))
 }
 
 // track gives a message its delivery tag, and holds it until it is acknowledged. by is nil for
