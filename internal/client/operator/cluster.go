@@ -13,6 +13,7 @@
 //	marks.go, summary.go            tell the kind and the size of topics
 //	config_words.go                 order configs, and write their values for people
 //	offsets.go, loss.go             read offsets, and count the records that a deletion loses
+//	exchanges.go, exclusive.go      describe the topology of AMQP, and find exclusive queues
 //	users.go, acls.go, grant.go     manage users and their rights
 //
 // The package knows a cluster only by Kafka's requests. So it works with Apache Kafka too, and it

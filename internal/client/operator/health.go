@@ -137,6 +137,9 @@ func (c *Cluster) Survey(ctx context.Context, broker kmsg.Requestor) (*Health, e
 		h.Moves, err = listMoves(ctx, broker) // a broker that cannot list reassignments has none
 		h.Moving, h.Refused = len(h.Moves), errors.Is(err, kerr.ClusterAuthorizationFailed)
 	}
+	if !h.Isolated && h.Controller >= 0 {
+		_ = dropExclusive(ctx, broker, metadata) // after an error they count as other topics do
+	}
 	h.Nodes, _ = listNodes(ctx, broker, metadata) // an older broker cannot list the fenced nodes
 	for _, t := range topicsOf(metadata) {
 		if h.seesInternal = h.seesInternal || t.Internal; !t.Internal {

@@ -13,7 +13,7 @@ import (
 	"balsa/internal/rules/kafkaerr"
 )
 
-// Layout says which nodes have which replicas. Moves are planned from it.
+// Layout says which nodes have which replicas. Moves are planned from it. It has no exclusive queues.
 type Layout struct {
 	Brokers []PlanBroker // by id; a node that is down or cordoned is Closed
 	Alive   map[int32]bool
@@ -29,6 +29,9 @@ func (c *Cluster) Layout(ctx context.Context) (*Layout, error) {
 	metadata, err := kafkaerr.ConfirmedMetadata(ctx, c.Client, kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return nil, fmt.Errorf("read metadata: %w", err)
+	}
+	if err := dropExclusive(ctx, c.Client, metadata); err != nil {
+		return nil, err
 	}
 	moves, err := c.Moves(ctx)
 	if err != nil {

@@ -1,0 +1,220 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/routing"
+	"balsa/protocol/queue"
+)
+
+// Topology has the exchanges, bindings and declared queues that a client may see.
+type Topology struct {
+	routing.Topology
+
+	queues []string // sorted; nil if all bound topics are declared queues
+}
+
+// Topology reads the topology. The error is routing.ErrUnsupported if the brokers have none.
+func (c *Cluster) Topology(ctx context.Context, queues *queue.Queues) (t Topology, err error) {
+	if t.Topology, err = routing.Describe(ctx, c.Client.Request); err != nil {
+		return t, err
+	}
+	for b := range t.Bindings() {
+		if !b.ToExchange && t.Queue(b.Target().Topic()) == nil {
+			t.queues, err = queues.Names(ctx)
+			slices.Sort(t.queues)
+			break
+		}
+	}
+	return t, err
+}
+
+// AlterTopology is routing.Do. It names a broker, because franz-go otherwise splits the request, and
+// drops the tags when it joins the responses.
+func (c *Cluster) AlterTopology(ctx context.Context, ops ...routing.Operation) (routing.Results, error) {
+	metadata, err := kafkaerr.ConfirmedMetadata(ctx, c.Client, onlyBrokers())
+	if err != nil {
+		return nil, fmt.Errorf("read metadata: %w", err)
+	}
+	if metadata.ControllerID < 0 {
+		return nil, kafkaerr.ErrIsolated
+	}
+	return routing.Do(ctx, c.Broker(metadata.ControllerID).Request, ops...)
+}
+
+// Declaration has the properties that exchanges and declared queues share.
+type Declaration struct {
+	VHost     string     `json:"vhost"`
+	Name      string     `json:"name"`
+	Flags     []string   `json:"flags"` // durable, auto-delete, internal, exclusive
+	Arguments amqp.Table `json:"arguments"`
+	Policy    amqp.Table `json:"policy"`
+}
+
+// Exchange describes an exchange. Its JSON is the output of `balsa exchange describe`.
+type Exchange struct {
+	Declaration
+
+	Type     string    `json:"type"`
+	ACLTopic string    `json:"acl_topic"` // the name by which ACLs refer to it
+	Bindings []Binding `json:"bindings"`  // those that have it as their source
+}
+
+// Binding describes a binding.
+type Binding struct {
+	VHost       string     `json:"-"`
+	Source      string     `json:"source"`
+	Kind        string     `json:"destination_type"` // queue, stream or exchange
+	Destination string     `json:"destination"`
+	Topic       string     `json:"topic,omitempty"` // of a queue or stream
+	Key         string     `json:"routing_key"`
+	Arguments   amqp.Table `json:"arguments"`
+}
+
+// ExchangeNames returns the declared exchanges, and the built-in ones that have bindings, in order.
+func (t Topology) ExchangeNames() (names []routing.Name) {
+	for e := range t.Exchanges() {
+		names = append(names, e.Name)
+	}
+	for b := range t.Bindings() {
+		names = append(names, b.Source)
+	}
+	slices.SortFunc(names, func(a, b routing.Name) int {
+		return cmp.Or(strings.Compare(a.VHost, b.VHost), strings.Compare(a.Name, b.Name))
+	})
+	return slices.Compact(names)
+}
+
+// DescribeExchange returns nil if there is no such exchange.
+func (t Topology) DescribeExchange(n routing.Name) *Exchange {
+	e := t.Exchange(n)
+	if e == nil {
+		return nil
+	}
+	set := flags(map[string]bool{"durable": e.Durable, "auto-delete": e.AutoDelete, "internal": e.Internal})
+	return &Exchange{
+		Declaration: Declaration{n.VHost, n.Name, set, e.Arguments, e.Policy},
+		Type:        e.Type, ACLTopic: n.Topic(), Bindings: t.describeBindings(slices.Collect(t.BindingsFrom(n))),
+	}
+}
+
+// BindingsToExchange returns the bindings from other exchanges to an exchange.
+func (t Topology) BindingsToExchange(n routing.Name) []Binding {
+	elsewhere := func(b *routing.Binding) bool { return !b.ToExchange || b.Target() != n || b.Source == n }
+	return t.describeBindings(slices.DeleteFunc(slices.Collect(t.Bindings()), elsewhere))
+}
+
+func flags(all map[string]bool) []string {
+	set := []string{}
+	for name, on := range all {
+		if on {
+			set = append(set, name)
+		}
+	}
+	slices.Sort(set)
+	return set
+}
+
+func (t Topology) describeBindings(bindings []*routing.Binding) []Binding {
+	all := make([]Binding, len(bindings))
+	for i, b := range bindings {
+		kind, topic := "stream", b.Target().Topic()
+		if _, isQueue := slices.BinarySearch(t.queues, topic); b.ToExchange {
+			kind, topic = "exchange", ""
+		} else if isQueue || t.Queue(topic) != nil {
+			kind = "queue"
+		}
+		all[i] = Binding{b.Source.VHost, b.Source.Name, kind, b.Destination, topic, b.Key, b.Arguments}
+	}
+	slices.SortStableFunc(all, func(a, b Binding) int {
+		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Destination, b.Destination),
+			cmp.Compare(a.Key, b.Key))
+	})
+	return all
+}
+
+// QueueRouting is a queue as clients of AMQP know it.
+type QueueRouting struct {
+	*Declaration // nil: another front end has created the queue
+
+	// DeadLetters names the dead-letter exchange for people; empty: there is none.
+	DeadLetters string     `json:"-"`
+	Bindings    []Binding  `json:"bindings"`
+	Consumers   []Consumer `json:"consumers"`
+}
+
+// Consumer describes a consumer of AMQP.
+type Consumer struct {
+	Node  int32  `json:"node"`
+	State string `json:"state"` // active, exclusive, or waiting behind a single active consumer
+}
+
+// QueueRouting returns nil if a queue has no declaration, no binding and no consumer of AMQP.
+func (c *Cluster) QueueRouting(ctx context.Context, topic string) (*QueueRouting, error) {
+	all, err := routing.Describe(ctx, c.Client.Request)
+	if err != nil && !errors.Is(err, routing.ErrUnsupported) {
+		return nil, fmt.Errorf("read the bindings of %s: %w", topic, err)
+	}
+	return Topology{all, []string{topic}}.describeQueue(topic), nil
+}
+
+func (t Topology) describeQueue(topic string) *QueueRouting {
+	r := &QueueRouting{Bindings: t.describeBindings(slices.Collect(t.BindingsTo(topic))), Consumers: []Consumer{}}
+	for c := range t.ConsumersOf(topic) {
+		state := "waiting"
+		if c.Exclusive {
+			state = "exclusive"
+		} else if t.Active(c) {
+			state = "active"
+		}
+		r.Consumers = append(r.Consumers, Consumer{c.ID.Process.Node, state})
+	}
+	q := t.Queue(topic)
+	if q != nil {
+		set := flags(map[string]bool{"durable": q.Durable, "auto-delete": q.AutoDelete, "exclusive": isExclusive(q)})
+		r.Declaration = &Declaration{q.Name.VHost, q.Name.Name, set, q.Arguments, q.Policy}
+	} else if len(r.Bindings)+len(r.Consumers) == 0 {
+		return nil
+	}
+	if exchange, key, ok := q.DeadLetterExchange(); ok {
+		if r.DeadLetters = "exchange " + exchange.Name; exchange.Name == "" {
+			r.DeadLetters = "the default exchange"
+		}
+		if key != nil {
+			r.DeadLetters += " with the key " + *key
+		}
+	}
+	return r
+}
+
+// Amend shows the dead-letter exchange in the settings of the queue's own group, which would
+// otherwise say that it has no dead letters. r may be nil.
+func (r *QueueRouting) Amend(setup *queue.Setup) {
+	if r == nil || r.DeadLetters == "" {
+		return
+	}
+	for _, g := range setup.Groups {
+		for i, s := range g.Settings {
+			if g.Name == setup.Name && s.Name == "dead-letters" && s.Value == "none" { // a topic comes first
+				g.Settings[i] = queue.Setting{Name: s.Name, Value: r.DeadLetters}
+			}
+		}
+	}
+}
+
+// Arguments writes a table as `balsa exchange` takes it: NAME=VALUE, with each value in JSON.
+func Arguments(t amqp.Table) string {
+	var pairs []string
+	for _, f := range t.Sorted() {
+		array := amqp.Text([]any{f.Value}) // a string by itself would get no quotes
+		pairs = append(pairs, f.Name+"="+string(array[1:len(array)-1]))
+	}
+	return strings.Join(pairs, " ")
+}
