@@ -105,6 +105,7 @@ func Open(c Config) (*Archiver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("archive: %w", err)
 	}
+	c.Leaders = c.leadersWithoutExclusive // bound to a copy of c, which keeps the whole list
 	dir := filepath.Join(s.DataDir, dirName)
 	a := &Archiver{
 		Config: c, store: opened, health: health.NewBoard(c.Logger), pace: timers.NewPacer(0), opened: time.Now(),

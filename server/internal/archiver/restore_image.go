@@ -40,9 +40,11 @@ func restoredImage(
 		delete(image.Features, cluster.FeatureArchive)
 	}
 	placed := 0
+	var leftOut []string
 	for _, id := range slices.SortedFunc(maps.Keys(old.Topics), cluster.TopicID.Compare) {
 		t := *old.Topics[id]
 		if !wanted(&t) {
+			leftOut = append(leftOut, t.Name)
 			continue
 		}
 		t.Configs, t.Partitions = t.OwnConfigs(), slices.Clone(t.Partitions)
@@ -52,6 +54,7 @@ func restoredImage(
 		}
 		image.Topics[id], image.TopicsByName[t.Name] = &t, &t
 	}
+	dropRouting(&image, leftOut)
 	return withoutStraySchedules(&image)
 }
 

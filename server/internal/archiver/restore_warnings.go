@@ -141,6 +141,15 @@ func leftOutWarnings(old, restored *cluster.Image) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("--topics leaves out %s, to which restored queues subscribe",
 			nameList("topic", sources)))
 	}
+	bound := map[string]bool{}
+	for b := range old.Routing.Bindings() {
+		if topic := b.Target().Topic(); !b.ToExchange && leftOut(topic) {
+			bound[topic] = true
+		}
+	}
+	if len(bound) > 0 {
+		warnings = append(warnings, "the exchanges come back without the bindings of "+nameList("topic", bound))
+	}
 	if len(restored.Topics) < len(old.Topics) {
 		warnings = append(warnings, "the offsets of groups in the other topics, and the schedules of other queues, "+
 			"do not come back")

@@ -33,7 +33,8 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	})
 	w.inventory = tier.NewInventoryWriter(tier.InventoryConfig{
 		Store: a.leased, Node: raft.NodeID(s.NodeID), Timeline: claimed.Timeline(),
-		Leaders: a.Leaders, Image: a.Machine.Image, Health: a.health,
+		Leaders: a.Leaders, Health: a.health,
+		Image: func() *cluster.Image { return withoutExclusive(a.Machine.Image()) },
 	})
 	if s.Backup {
 		w.backup = backup.NewWriter(backup.Config{
@@ -43,7 +44,9 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool {
 				return a.Resolver.TopicConfig(image, t).Tiered
 			},
-			Metadata: func(ctx context.Context, confirm bool) *cluster.Image { return a.ledMetadata(ctx, c, confirm) },
+			Metadata: func(ctx context.Context, confirm bool) *cluster.Image {
+				return withoutExclusive(a.ledMetadata(ctx, c, confirm))
+			},
 		})
 	}
 	return w
