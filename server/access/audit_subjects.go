@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/routing"
 	"balsa/server/internal/parts"
 )
 
@@ -53,6 +54,9 @@ func subjectsOf(request kmsg.Request) (subjects []string, administrative bool) {
 			add(configKind(r.ResourceType), r.ResourceName+keys(r.Configs, func(c kmsg.AlterConfigsRequestResourceConfig) string { return c.Name }))
 		}
 	case *kmsg.IncrementalAlterConfigsRequest:
+		if ops := routing.OperationsIn(req); len(ops) > 0 && len(req.Resources) == 0 {
+			return routingSubjects(ops)
+		}
 		for _, r := range req.Resources {
 			add(configKind(r.ResourceType), r.ResourceName+keys(r.Configs,
 				func(c kmsg.IncrementalAlterConfigsRequestResourceConfig) string { return c.Name }))
@@ -141,7 +145,7 @@ func keys[C any](configs []C, name func(C) string) string {
 
 // resultOf returns the names of all errors in a response, or "done".
 func resultOf(resp kmsg.Response) string {
-	var errors []string
+	errors := routingErrors(resp)
 	var walk func(v reflect.Value)
 	walk = func(v reflect.Value) {
 		if v.Kind() != reflect.Struct {

@@ -8,6 +8,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/internal/wire"
 )
 
 // transcript returns an Audit, and a function that returns the lines written since its last call.
@@ -130,5 +134,28 @@ func TestFailedLogins(t *testing.T) {
 	now = now.Add(refusalWindow)
 	if got := fail("ada"); len(got) != 1 || got[0] != line+" repeated=2" {
 		t.Errorf("in the next minute: %q", got)
+	}
+}
+
+func TestAuditNamesRoutingOperations(t *testing.T) {
+	audit, lines := transcript(new(time.Time))
+	answer := func(op routing.Operation, result *amqp.Error) string {
+		req, resp := new(kmsg.IncrementalAlterConfigsRequest), new(kmsg.IncrementalAlterConfigsResponse)
+		req.UnknownTags.Set(routing.Tag, wire.Append(nil, &routing.Operations{op}))
+		resp.UnknownTags.Set(routing.Tag, wire.Append(nil, &routing.Results{result}))
+		audit.Answered(Caller{}, alice(t), req, resp)
+		return strings.Join(lines(), "\n")
+	}
+	name := routing.Name{VHost: "shop", Name: "a\nb"}
+	got := answer(routing.Operation{Verb: routing.Delete, Entry: &routing.Exchange{Name: name}}, nil)
+	if !strings.HasSuffix(got, `resource="delete exchange 'a\nb' in vhost 'shop'" result=done`) {
+		t.Errorf("a deletion: %s", got)
+	}
+	got = answer(routing.Operation{Entry: &routing.Binding{Source: name, Destination: "q"}}, routing.NoExchange(name))
+	if !strings.Contains(got, "declare binding of 'q'") || !strings.HasSuffix(got, "result=NOT_FOUND") {
+		t.Errorf("a refused binding: %s", got)
+	}
+	if got = answer(routing.Operation{Entry: &routing.Consumer{Queue: name}}, nil); got != "" {
+		t.Errorf("a consumer: %s", got)
 	}
 }
