@@ -23,7 +23,7 @@ type Health struct {
 
 	OpenFiles      int `json:"open_files"` // all file descriptors
 	MaxOpenFiles   int `json:"max_open_files"`
-	Connections    int `json:"connections"` // of Kafka clients
+	Connections    int `json:"connections"` // of Kafka and AMQP clients
 	MaxConnections int `json:"max_connections"`
 
 	Unguarded Unguarded `json:"unguarded,omitzero"`
@@ -37,6 +37,16 @@ type Health struct {
 	Partitions PartitionHealth `json:"partitions,omitzero"`
 	// Limits is nil if the broker has refused no request at a limit in the last minutes.
 	Limits *LimitHealth `json:"limits,omitempty"`
+	// Routing is nil if the broker knows no problem of exchanges or of AMQP clients.
+	Routing *RoutingHealth `json:"routing,omitempty"`
+}
+
+// RoutingHealth has the problems of AMQP. The lists cover the whole cluster, in sentences for people.
+type RoutingHealth struct {
+	Blocked  int      `json:"blocked,omitempty"`   // connections to this broker that wait for disk space
+	Dormant  []string `json:"dormant,omitempty"`   // routes whose owner lacks a right
+	DeadEnds []string `json:"dead_ends,omitempty"` // dead-letter and alternate exchanges that lead to no queue
+	More     int      `json:"more,omitempty"`      // problems that the lists leave out
 }
 
 // PartitionHealth counts the partitions of the cluster, including internal ones.

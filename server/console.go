@@ -23,7 +23,8 @@ func (s *Server) console() (*console.Console, error) {
 		}
 	})
 	c := console.Config{
-		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.kafkaClients, Node: int32(s.node), Logger: s.logger, Now: time.Now,
+		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.ownClients, Node: int32(s.node),
+		Logger: s.logger, Now: time.Now,
 		OtherConnections: s.clientsOfOthers, Strangers: s.newAudit(), Isolation: s.leaders.Contact,
 		Outage: s.outageView().of, ReadOnly: s.config.ConsoleReadOnly,
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"balsa/internal/safetext"
 	"balsa/raft"
 	"balsa/server/config"
 	"balsa/server/console"
@@ -15,14 +16,24 @@ import (
 // 32 KiB, and one message lists all clients of a node.
 const maxClientText = 256
 
-// kafkaClients returns the connections of Kafka clients to this node.
-func (s *Server) kafkaClients() []console.Connection {
+// ownClients returns the connections of Kafka and AMQP clients to this node.
+func (s *Server) ownClients() []console.Connection {
 	cut := func(text string) string { return text[:min(len(text), maxClientText)] }
 	var all []console.Connection
 	for _, c := range s.frontEnds.kafka.Clients() {
 		all = append(all, console.Connection{
 			ClientID: cut(c.ClientID), User: cut(c.User), Address: c.Address, Listener: c.Listener,
 			Software: cut(strings.TrimSpace(c.Name + " " + c.Version)), Received: c.Received,
+		})
+	}
+	for _, c := range s.frontEnds.amqp.Connections() {
+		listener := "AMQP, vhost " + safetext.Line(c.VHost)
+		if c.Blocked {
+			listener += ", blocked"
+		}
+		all = append(all, console.Connection{
+			ClientID: cut(c.Name), User: cut(c.Caller.Principal.Name), Address: c.Address, Listener: listener,
+			Software: cut(c.Product), Received: -1,
 		})
 	}
 	return all
@@ -52,12 +63,12 @@ func (s *Server) tellClients(context.Context, raft.NodeID, peer.Empty) (clientLi
 	if !s.trustsPeers() {
 		return nil, gateway.ErrUntrusted
 	}
-	return s.kafkaClients(), nil
+	return s.ownClients(), nil
 }
 
 const connectionsService peer.Service[peer.Empty, clientList] = peer.Connections
 
-// clientList has the connections of Kafka clients to one node.
+// clientList has the connections of clients to one node.
 type clientList []console.Connection
 
 // Fields implements peer.Message.

@@ -30,14 +30,18 @@ func (s *Server) health() protocol.Health {
 		Unguarded:      s.unguarded(),
 		Archive:        s.archiveHealth(),
 		Queues:         s.queueHealth(),
+		Routing:        s.routingHealth(),
 	}
 	if routes := s.relay.Routes(); len(routes) > 0 {
 		h.Unheard = new(int32(slices.Min(slices.Collect(maps.Keys(routes)))))
 	}
 	replicas := s.replicaCounts()
 	h.Partitions = protocol.PartitionHealth{Leaderless: replicas.Leaderless, UnderReplicated: replicas.UnderReplicated}
-	for _, t := range s.Image().Topics {
-		h.Partitions.All += len(t.Partitions)
+	image := s.Image()
+	for _, t := range image.Topics {
+		if !isExclusive(image, t) {
+			h.Partitions.All += len(t.Partitions)
+		}
 	}
 	if reached := s.bounds.Reached(); reached != nil {
 		h.Limits = &protocol.LimitHealth{Reached: reached}

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +17,9 @@ func (s *Server) newHistory() *history.Node {
 	return history.New(history.Config{
 		Peers: s.peers, Image: s.machine.Image, Controller: s.leaders.Controller, Alive: s.relay.Reaches,
 		Bounds: s.bounds, Trusted: s.trustsPeers(), Partitions: s.ledPartitions, Commits: s.coordinator.EachCommit,
-		Sessions: func(groups map[string]bool) []history.Visit { return s.frontEnds.requests.Workers(groups) },
+		Sessions: func(groups map[string]bool) []history.Visit {
+			return append(s.frontEnds.requests.Workers(groups), s.amqpWorkers(groups)...)
+		},
 	})
 }
 
@@ -76,4 +80,20 @@ func (s *Server) sqsWorker(cache *access.Cache) func(caller access.Caller, queue
 			User: bounds.Caller(caller.Principal),
 		}, wait)
 	}
+}
+
+// amqpWorkers returns the AMQP consumers of some queues on this node.
+func (s *Server) amqpWorkers(groups map[string]bool) (all []history.Visit) {
+	image := s.Image()
+	for _, c := range s.frontEnds.amqp.Connections() {
+		for i, consumer := range c.Consumers {
+			if t := image.TopicsByName[consumer.Topic]; t != nil && groups[t.Name] {
+				all = append(all, history.Visit{
+					Group: t.Name, Topic: t.ID, Member: fmt.Sprint(s.node, "/", c.Address, "/", i),
+					Client: cmp.Or(c.Name, c.Product, c.Caller.ClientID), Host: c.Caller.Host,
+				})
+			}
+		}
+	}
+	return all
 }

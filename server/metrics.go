@@ -32,6 +32,9 @@ func (s *Server) metrics() http.Handler {
 		Queues:       s.queueDepths,
 		Schedules:    s.scheduleCounts,
 	}
+	if s.config.AMQPListen != "" {
+		n.AMQP = s.amqpCounts
+	}
 	if s.tracer != nil {
 		n.Traces = s.tracer.Counts
 	}
@@ -55,7 +58,25 @@ func (s *Server) connections() map[string]int {
 	if s.frontEnds.sqs != nil {
 		open["sqs"] = s.frontEnds.sqs.Connections()
 	}
+	if s.config.AMQPListen != "" { // one listener has the connections of both protocols
+		open["amqp"] = len(s.frontEnds.amqp.Connections())
+		open["kafka"] = max(open["kafka"]-open["amqp"], 0)
+	}
 	return open
+}
+
+// amqpCounts implements metrics.Node.AMQP.
+func (s *Server) amqpCounts() (messages map[string]int64, channels, consumers, blocked int) {
+	for _, c := range s.frontEnds.amqp.Connections() {
+		if channels, consumers = channels+c.Channels, consumers+len(c.Consumers); c.Blocked {
+			blocked++
+		}
+	}
+	n := s.frontEnds.amqp.Stats()
+	return map[string]int64{
+		"published": n.Published, "unroutable": n.Unroutable, "refused": n.Refused,
+		"delivered": n.Delivered, "acknowledged": n.Acknowledged,
+	}, channels, consumers, blocked
 }
 
 func (s *Server) sqsTraffic() []metrics.Action {
@@ -110,10 +131,10 @@ func (s *Server) replicaCounts() metrics.Replicas {
 
 // leaderless counts the partitions without a leader, by topic.
 func (s *Server) leaderless() map[string]int {
-	byTopic := map[string]int{}
-	for _, t := range s.Image().Topics {
+	byTopic, image := map[string]int{}, s.Image()
+	for _, t := range image.Topics {
 		for n := range t.Partitions {
-			if !s.leaders.HasLeader(raft.GroupID{Topic: t.ID, Partition: int32(n)}) {
+			if !s.leaders.HasLeader(raft.GroupID{Topic: t.ID, Partition: int32(n)}) && !isExclusive(image, t) {
 				byTopic[t.Name]++
 			}
 		}

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// Connection is a connection of a Kafka client to a node.
+// Connection is a connection of a Kafka or AMQP client to a node.
 type Connection struct {
 	ClientID, User, Address, Listener string
 	Software                          string // name and version of its library
-	Received                          int64  // bytes
+	Received                          int64  // bytes; negative: unknown
 }
 
 // connectionsPage lists the connections to all nodes.
@@ -45,7 +45,7 @@ func (v *visit) connections() error {
 	var all []connectionRow
 	for node, connections := range byNode {
 		for _, c := range connections {
-			if hasText(strings.Join([]string{c.ClientID, c.User, c.Address, c.Software}, "\n"), page.Find) {
+			if hasText(strings.Join([]string{c.ClientID, c.User, c.Address, c.Software, c.Listener}, "\n"), page.Find) {
 				all = append(all, connectionRow{c, node})
 			}
 		}

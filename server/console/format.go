@@ -12,6 +12,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"balsa/internal/client/operator"
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -42,7 +44,10 @@ func functions() template.FuncMap {
 			text, err := json.Marshal(value)
 			return string(text), err
 		},
-		"title": func(section string) string { return strings.ToUpper(section[:1]) + section[1:] },
+		"text":        safetext.Line,
+		"arguments":   operator.Arguments,
+		"exchangeURL": exchangeURL,
+		"title":       func(section string) string { return strings.ToUpper(section[:1]) + section[1:] },
 		// sections are those of the navigation.
 		"sections": func() []string { return []string{"topics", "groups", "queues", "cluster", "connections", "users"} },
 	}

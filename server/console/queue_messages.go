@@ -26,6 +26,9 @@ type queuePage struct {
 	Source  string // the subscribed topic whose messages are shown; empty: they are the queue's own
 	Hidden  bool   // the user may not read the messages, and sees only the numbers
 	Refresh string // URL
+
+	// Exchange names the dead-letter exchange, on the page of dead letters; empty: there is none.
+	Exchange string
 }
 
 // Movable says whether the open message can be moved. To move it is to receive it, so it must be
@@ -95,6 +98,13 @@ func (v *visit) queue(tab string) error {
 	}
 	if err != nil {
 		return err
+	}
+	if part == "" && page.Dead && !stats.Fans() {
+		if routing, err := v.ops.QueueRouting(v.r.Context(), stats.Queue); err != nil {
+			return err
+		} else if routing != nil {
+			page.Exchange = routing.DeadLetters
+		}
 	}
 	if part == "" && page.ShowsActivity() {
 		stats.Activity = v.activities(stats.Stats)[0]

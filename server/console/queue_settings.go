@@ -26,7 +26,11 @@ func (v *visit) readSettings() (page *settingsPage, err error) {
 	if page.queueHead, err = v.queueHead(v.r.PathValue("queue"), "settings"); err != nil {
 		return nil, err
 	}
-	page.Setup, err = v.cluster.Queues.Setup(v.r.Context(), page.Queue.Queue)
+	if page.Setup, err = v.cluster.Queues.Setup(v.r.Context(), page.Queue.Queue); err != nil {
+		return nil, err
+	}
+	routing, err := v.ops.QueueRouting(v.r.Context(), page.Queue.Queue)
+	routing.Amend(&page.Setup)
 	for _, g := range page.Setup.Groups {
 		if g.Name == page.Queue.Group {
 			page.Group = g

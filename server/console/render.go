@@ -36,7 +36,7 @@ func parseTemplates(readOnly bool) (map[string]*template.Template, error) {
 	mode := template.FuncMap{"writable": func() bool { return !readOnly }}
 	shared, err := template.New("").Funcs(functions()).Funcs(mode).ParseFS(templateFiles,
 		"templates/frame.html", "templates/parts.html", "templates/topic.html", "templates/activity.html",
-		"templates/queue_parts.html")
+		"templates/queue_parts.html", "templates/exchange_parts.html")
 	if err != nil {
 		return nil, err
 	}

@@ -32,6 +32,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 	s.kafka(c.node.Kafka())
 	s.sqs(c.node.SQS())
+	if c.node.AMQP != nil {
+		s.amqp(c.node.AMQP())
+	}
 	s.disk(c.node)
 	s.replicas(c.node.Replicas())
 	if c.node.Leaderless != nil {
@@ -66,6 +69,17 @@ func (s sheet) kafka(apis []handler.Traffic) {
 			errors(float64(n), a.API, name)
 		}
 	}
+}
+
+func (s sheet) amqp(messages map[string]int64, channels, consumers, blocked int) {
+	events := s.counter("amqp_messages_total", "Messages of AMQP clients: published, unroutable "+
+		"(returned or dropped), refused by a queue, delivered or acknowledged.", "event")
+	for event, n := range messages {
+		events(float64(n), event)
+	}
+	s.gauge("amqp_channels", "Open channels of AMQP clients.")(float64(channels))
+	s.gauge("amqp_consumers", "Consumers of AMQP clients.")(float64(consumers))
+	s.gauge("amqp_blocked_connections", "AMQP connections that wait for disk space.")(float64(blocked))
 }
 
 func (s sheet) sqs(actions []Action) {

@@ -51,6 +51,7 @@ func busy() Node {
 				DeadLetters: map[string]int64{"jobs.dead": 4},
 			}
 		},
+		AMQP: func() (map[string]int64, int, int, int) { return map[string]int64{"published": 7}, 3, 2, 1 },
 		Schedules: func() Schedules {
 			return Schedules{Sent: 5, Skipped: 2, Failures: 3, Next: []NextTick{{Queue: "jobs", Schedule: "nightly", Time: time.Unix(60, 0)}}}
 		},

@@ -33,6 +33,10 @@ type Node struct {
 	Leaderless func() map[string]int
 
 	Schedules func() Schedules // nil: the node sends no schedules
+
+	// AMQP counts messages by event, and the present channels, consumers and blocked connections.
+	// Nil: the node does not serve AMQP.
+	AMQP func() (messages map[string]int64, channels, consumers, blocked int)
 }
 
 // Action has the counters of one action of Amazon SQS.

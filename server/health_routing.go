@@ -1,0 +1,87 @@
+package server
+
+import (
+	"fmt"
+
+	"balsa/internal/rules/routing"
+	"balsa/protocol"
+	"balsa/server/cluster"
+)
+
+// maxRoutingProblems bounds each list in protocol.RoutingHealth.
+const maxRoutingProblems = 20
+
+// routingHealth returns nil if there is no problem. Brokers judge the topology, because a client
+// cannot tell a missing exchange from one that it may not see.
+func (s *Server) routingHealth() *protocol.RoutingHealth {
+	h, image := &protocol.RoutingHealth{}, s.Image()
+	for _, c := range s.frontEnds.amqp.Connections() {
+		if c.Blocked {
+			h.Blocked++
+		}
+	}
+	dormant := func(routing.Link) string { return "" }
+	if s.guard.owners != nil {
+		dormant = s.guard.owners.Rule().Dormant
+	}
+	add := func(list *[]string, entry routing.Entry, l routing.Link, reason string) {
+		if reason != "" && len(*list) == maxRoutingProblems {
+			h.More++
+		} else if reason != "" {
+			*list = append(*list, droppedAt(entry, l)+": "+reason)
+		}
+	}
+	for entry := range image.Routing.All() {
+		if l, ok := routing.LinkOf(entry); ok {
+			add(&h.Dormant, entry, l, dormant(l))
+			add(&h.DeadEnds, entry, l, deadEnd(image, entry, l.To))
+		}
+	}
+	if h.Blocked+len(h.Dormant)+len(h.DeadEnds) == 0 {
+		return nil
+	}
+	return h
+}
+
+// droppedAt names the messages that a broken link does not pass on.
+func droppedAt(entry routing.Entry, l routing.Link) string {
+	switch entry.(type) {
+	case *routing.Queue:
+		return "the dead letters of " + l.From.AsQueue() + " reach no queue"
+	case *routing.Exchange:
+		return "the unroutable messages of " + l.From.AsExchange() + " reach no queue"
+	}
+	return fmt.Sprintf("%s routes nothing to '%s'", l.From.AsExchange(), l.To.Name)
+}
+
+// deadEnd returns the reason why a dead-letter or alternate exchange can route no message, or "".
+func deadEnd(image *cluster.Image, entry routing.Entry, to routing.Name) string {
+	if _, isBinding := entry.(*routing.Binding); isBinding || to.Name == "" {
+		return ""
+	}
+	q, _ := entry.(*routing.Queue)
+	if exchange, _, ok := q.DeadLetterExchange(); ok && exchange.Name == "" {
+		if image.TopicsByName[to.Topic()] == nil {
+			return fmt.Sprintf("queue '%s' does not exist", to.Name)
+		}
+		return ""
+	}
+	e := image.Routing.Exchange(to)
+	if e == nil {
+		return fmt.Sprintf("exchange '%s' does not exist", to.Name)
+	}
+	for range image.Routing.BindingsFrom(to) {
+		return ""
+	}
+	if _, ok := e.Alternate(); ok {
+		return "" // that link is judged by itself
+	}
+	return fmt.Sprintf("exchange '%s' has no binding", to.Name)
+}
+
+// isExclusive says whether a topic is an exclusive queue. It ends with its node, so its partition
+// does not count for the cluster's health.
+func isExclusive(image *cluster.Image, t *cluster.Topic) bool {
+	q := image.Routing.Queue(t.Name)
+	return q != nil && q.Exclusive != routing.Holder{}
+}
