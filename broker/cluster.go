@@ -20,7 +20,7 @@ import (
 // Cluster is one or more running brokers. Its methods are safe for concurrent use.
 type Cluster struct {
 	servers []*server.Server
-	scheme  string // of the URLs for clients of SQS
+	tls     bool // for clients of SQS and AMQP
 	stop    context.CancelCauseFunc
 	ended   chan error // has the result of each server
 	remove  string     // temporary directory; may be empty
@@ -97,13 +97,13 @@ func (c *Cluster) open(o *options, node int32, peers []config.Peer) (*server.Ser
 	if o.sqs {
 		cfg.SQSListen = "127.0.0.1:0"
 	}
+	if o.amqp {
+		cfg.AMQPListen = "127.0.0.1:0"
+	}
 	for _, change := range o.settings {
 		change(&cfg)
 	}
-	c.scheme = "http"
-	if cfg.ClientListeners()[0].TLS() {
-		c.scheme = "https"
-	}
+	c.tls = cfg.ClientListeners()[0].TLS()
 	return server.New(cfg, o.logger.With("broker", node))
 }
 
@@ -142,12 +142,20 @@ func (c *Cluster) Addresses() []string {
 
 // SQS returns the endpoint URL for clients of Amazon SQS; empty without the option [SQS]. Any
 // credentials and region will do, unless Settings turned authentication on.
-func (c *Cluster) SQS() string {
-	address := c.servers[0].SQSAddr()
+func (c *Cluster) SQS() string { return c.url("http", c.servers[0].SQSAddr()) }
+
+// AMQP returns the URL for clients of RabbitMQ; empty without the option [AMQP]. Any user and
+// password will do, unless Settings turned authentication on.
+func (c *Cluster) AMQP() string { return c.url("amqp", c.servers[0].AMQPAddr()) }
+
+func (c *Cluster) url(scheme, address string) string {
 	if address == "" {
 		return ""
 	}
-	return c.scheme + "://" + address
+	if c.tls {
+		scheme += "s"
+	}
+	return scheme + "://" + address
 }
 
 // Close stops the brokers, and deletes their data unless [Dir] names its place. It returns the error

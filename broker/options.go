@@ -14,6 +14,7 @@ type options struct {
 	nodes    int
 	dir      string
 	sqs      bool
+	amqp     bool
 	topics   []server.Topic
 	logger   *slog.Logger
 	settings []func(*config.Config)
@@ -37,6 +38,9 @@ func Topic(name string, partitions int) Option {
 
 // SQS lets every broker serve clients of Amazon SQS as well, see [Cluster.SQS].
 func SQS() Option { return func(o *options) { o.sqs = true } }
+
+// AMQP lets every broker serve clients of RabbitMQ as well, see [Cluster.AMQP].
+func AMQP() Option { return func(o *options) { o.amqp = true } }
 
 // Logger gets the log of the brokers. Without it, Start prints the end of the log if the test fails,
 // and Open discards it.

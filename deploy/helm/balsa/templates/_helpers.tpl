@@ -39,12 +39,20 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- get (.Values.settings | default dict) "sqs-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
 {{- end }}
 
+{{- /* The port for clients of RabbitMQ; empty if they are not served. */ -}}
+{{- define "balsa.amqpPort" -}}
+{{- get (.Values.settings | default dict) "amqp-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
+{{- end }}
+
 {{- /* The ports of both services for clients and administrators. */ -}}
 {{- define "balsa.ports" -}}
 - {name: kafka, port: 9092, targetPort: kafka}
 - {name: admin, port: 9292, targetPort: admin}
 {{- with include "balsa.sqsPort" . }}
 - {name: sqs, port: {{ . }}, targetPort: sqs}
+{{- end }}
+{{- with include "balsa.amqpPort" . }}
+- {name: amqp, port: {{ . }}, targetPort: amqp}
 {{- end }}
 {{- end }}
 

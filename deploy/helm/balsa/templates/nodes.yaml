@@ -112,6 +112,9 @@ spec:
         {{- with include "balsa.sqsPort" $ }}
         - {name: sqs, containerPort: {{ . }}}
         {{- end }}
+        {{- with include "balsa.amqpPort" $ }}
+        - {name: amqp, containerPort: {{ . }}}
+        {{- end }}
         {{- if ne (toString $.Values.awaitReplicas) "false" }}
         # An upgrade goes on when this node has caught up. A restart would not shorten that, so it may take a week.
         startupProbe:
