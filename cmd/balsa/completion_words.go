@@ -16,6 +16,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -155,7 +156,7 @@ func (l *commandLine) values(ctx context.Context, flag *kong.Value, prefix strin
 		names = strings.Split(flag.Enum, ",")
 	case flag.Name == "as":
 		names = l.ask(ctx, "user")
-	case slices.Contains([]string{"topic", "group", "user", "profile", "queue"}, flag.Name):
+	case slices.Contains([]string{"topic", "group", "user", "profile", "queue", "exchange"}, flag.Name):
 		names = l.ask(ctx, flag.Name)
 	}
 	var words []candidate
@@ -209,8 +210,8 @@ func (l *commandLine) connection() connect.Connection {
 	return c
 }
 
-// ask returns the names of all groups, queues, schedules, users, profiles or topics. Which of them
-// depends on the parent of the command: `balsa group`, `balsa queue` or another.
+// ask returns the names of all groups, queues, exchanges, schedules, users, profiles or topics. Which
+// of them depends on the parent of the command: `balsa group`, `balsa queue` or another.
 func (l *commandLine) ask(ctx context.Context, parent string) []string {
 	if parent == "profile" {
 		profiles, _ := connect.ListProfiles()
@@ -237,6 +238,15 @@ func (l *commandLine) ask(ctx context.Context, parent string) []string {
 	case "queue":
 		queues, _ := queue.New(client).Names(ctx)
 		return queues
+	case "exchange":
+		topology, _ := routing.Describe(ctx, client.Request)
+		var exchanges []string
+		for e := range topology.Exchanges() {
+			if e.Name.VHost == cmp.Or(l.given["vhost"], routing.DefaultVHost) {
+				exchanges = append(exchanges, e.Name.Name)
+			}
+		}
+		return exchanges
 	case "schedule":
 		schedules, _ := queue.New(client).Schedules(ctx, l.given["queue"])
 		var names []string

@@ -19,6 +19,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/cmd/balsa/internal/doctor"
+	"balsa/cmd/balsa/internal/exchangecmd"
 	"balsa/cmd/balsa/internal/queuecmd"
 	"balsa/cmd/balsa/internal/recordcmd"
 )
@@ -31,6 +32,8 @@ type rootCmd struct {
 	Consume      recordcmd.ConsumeCmd `cmd:"" help:"Print the records of topics."`
 	Queue        queuecmd.Cmd         `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
 	Schedule     queuecmd.ScheduleCmd `cmd:"" help:"Send messages to queues at the times of cron lines."`
+	Exchange     exchangecmd.Cmd      `cmd:"" help:"Create and bind the exchanges that route messages of AMQP."`
+	Import       exchangecmd.Import   `cmd:"" help:"Take over the definitions of another broker."`
 	Group        groupCmd             `cmd:"" help:"List, describe, reset and delete consumer groups."`
 	Cluster      clusterCmd           `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
 	Backup       backupcmd.Cmd        `cmd:"" help:"List and verify the backup in an archive, or ask for new snapshots."`

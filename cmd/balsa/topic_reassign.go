@@ -49,13 +49,24 @@ func (c *topicReassignCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		moves, err := c.plan(layout)
 		if err != nil {
-			return err
+			return c.explain(ctx, m, err)
 		}
 		if slices.ContainsFunc(moves, func(m operator.Move) bool { return len(m.To) == 2 && len(m.From) != 2 }) {
 			cli.WarnOfTwoReplicas(std, 2)
 		}
 		return m.move(ctx, layout, moves)
 	})
+}
+
+// explain replaces the error about an exclusive queue, which the layout lacks.
+func (c *topicReassignCmd) explain(ctx context.Context, m *mover, err error) error {
+	ctx, cancel := m.limited(ctx)
+	defer cancel()
+	exclusive := m.cluster.ExclusiveQueues(ctx)
+	if i := slices.IndexFunc(c.Names, func(name string) bool { return exclusive[name] }); i >= 0 {
+		return cli.Failf("", "%s is an exclusive queue, which stays on the node of its connection", c.Names[i])
+	}
+	return err
 }
 
 func (c *topicReassignCmd) check() error {

@@ -196,6 +196,7 @@ func (r *topicRestore) checkAll(ctx context.Context) error {
 		}
 	}
 	for _, w := range r.topics {
+		w.warnOfRouting()
 		if err := r.planGroups(ctx, w); err != nil {
 			return err
 		}

@@ -24,6 +24,10 @@ type idleGroup struct {
 func findIdleGroups(ctx context.Context, cluster *operator.Cluster, queues *queue.Queues) (idle []idleGroup, err error) {
 	groups, unlisted := cluster.Groups(ctx)
 	groups = slices.DeleteFunc(groups, func(g operator.Group) bool { return g.State != operator.EmptyGroup })
+	if slices.ContainsFunc(groups, func(g operator.Group) bool { return g.Type == operator.ShareGroup }) {
+		exclusive := cluster.ExclusiveQueues(ctx) // no operator can start their workers
+		groups = slices.DeleteFunc(groups, func(g operator.Group) bool { return exclusive[g.Name] })
+	}
 	topics, err := cluster.Topics(ctx)
 	if err == nil {
 		err = cluster.Measure(ctx, groups, topics)

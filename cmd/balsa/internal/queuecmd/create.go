@@ -111,6 +111,9 @@ func (c *CreateCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Con
 		}{created, compared.differences})
 	}
 	c.print(std, created)
+	if created.DeadLetters == "" && !compared.toExchange {
+		fmt.Fprintln(std.Err, "without dead letters a message is gone after its last delivery")
+	}
 	if !created.Existed || c.limiting() {
 		notePartitions(std, int(created.Partitions), c.limiting(), c.Unique || c.Deduplicate != "")
 	}
@@ -234,8 +237,5 @@ func (c *CreateCmd) print(std *cli.Streams, created queue.Created) {
 	}
 	if ttl := c.TTL.Duration(); ttl > 0 && !created.Existed {
 		fmt.Fprintf(std.Err, "a message waits for %s at most\n", human.Words(ttl))
-	}
-	if created.DeadLetters == "" {
-		fmt.Fprintln(std.Err, "without dead letters a message is gone after its last delivery")
 	}
 }

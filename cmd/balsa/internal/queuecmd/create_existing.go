@@ -44,6 +44,8 @@ func (c *CreateCmd) switchedOff(command *kong.Context) queue.Spec {
 type comparison struct {
 	differences []queue.Difference
 	err         error // why that is unknown
+	// toExchange says that its dead letters go to an exchange, which a dead-letter topic would replace.
+	toExchange bool
 }
 
 // compare returns the spec to create, and how an existing queue differs from it.
@@ -52,12 +54,15 @@ func (c *CreateCmd) compare(ctx context.Context, q *queueClient, command *kong.C
 		return c.Spec(), comparison{}
 	}
 	spec := c.switchedOff(command)
+	toExchange := spec.DeadLetters == "" && (len(spec.Groups) == 0 || slices.Contains(spec.Groups, c.Name)) &&
+		q.deadLetterExchange(ctx, c.Name) != ""
+	spec.NoDeadLetters = spec.NoDeadLetters || toExchange
 	differences, err := q.Differences(ctx, spec)
 	if _, missing := errors.AsType[*queue.NotFoundError](err); missing {
 		return c.Spec(), comparison{}
 	}
 	spec.Configs = nil
-	return spec, comparison{differences, err}
+	return spec, comparison{differences, err, toExchange}
 }
 
 // tell prints the changes, unless the output is JSON, and warns of each flag that had no effect.

@@ -1,14 +1,21 @@
 package queuecmd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
@@ -32,6 +39,8 @@ type queueDescription struct {
 
 	Schedules []queue.Schedule `json:"schedules"` // nil: the user may not see them
 	Stats     []queueStatsRow  `json:"stats"`
+
+	AMQP *operator.QueueRouting `json:"amqp,omitempty"`
 }
 
 // Run shows the queue, and then each of its groups.
@@ -43,11 +52,18 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer done()
 	var d queueDescription
 	if d.Setup, err = q.Setup(ctx, c.Name); err != nil {
+		if errors.Is(err, kerr.InvalidTopicException) {
+			return cli.Failf(q.topicHint(ctx, c.Name), "%w", err)
+		}
 		return q.explain(ctx, err)
 	}
 	if d.Schedules, err = q.Schedules(ctx, c.Name); err != nil && !kafkaerr.IsDenied(err) {
 		return q.explain(ctx, err)
 	}
+	if d.AMQP, err = c.Operator(q.kafka).QueueRouting(ctx, c.Name); err != nil {
+		return err
+	}
+	d.AMQP.Amend(&d.Setup)
 	stats, err := q.Stats(ctx, c.Name)
 	if err != nil {
 		return q.explain(ctx, err)
@@ -77,6 +93,26 @@ func (d *queueDescription) print(w io.Writer) {
 		fmt.Fprintln(w)
 		d.printGroup(w, &d.Groups[i])
 	}
+	if d.AMQP != nil {
+		fmt.Fprintln(w)
+		printRouting(w, d.AMQP)
+	}
+}
+
+func printRouting(w io.Writer, r *operator.QueueRouting) {
+	if r.Declaration != nil {
+		cli.PrintDeclaration(w, "AMQP queue", r.Declaration)
+	}
+	counts := map[string]int{}
+	for _, c := range r.Consumers {
+		counts[fmt.Sprintf("%s on node %d", c.State, c.Node)]++
+	}
+	var parts []string
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprint(counts[kind], " ", kind))
+	}
+	fmt.Fprintf(w, "AMQP consumers: %s\n", cmp.Or(strings.Join(parts, ", "), "none"))
+	cli.PrintBindings(w, r.Bindings)
 }
 
 func (d *queueDescription) printGroup(w io.Writer, g *queue.GroupSetup) {

@@ -15,7 +15,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -87,13 +89,41 @@ func (q *queueClient) limited(ctx context.Context) (context.Context, context.Can
 // the command.
 func (q *queueClient) explain(ctx context.Context, err error) error {
 	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok {
+		if hint := q.topicHint(ctx, missing.Queue); hint != "" {
+			return cli.Failf(hint, "%w", err)
+		}
 		names, _ := q.Names(ctx)
 		return cli.NotFound("queue", missing.Queue, names)
+	}
+	if none, ok := errors.AsType[*queue.NoDeadLettersError](err); ok {
+		if exchange := q.deadLetterExchange(ctx, none.Queue); exchange != "" {
+			return cli.Failf("`balsa exchange describe` shows its queues, and `balsa queue peek` their messages",
+				"the dead letters of queue %s go to %s", none.Queue, exchange)
+		}
 	}
 	if hint := queueHint(err); hint != "" {
 		return cli.Failf(hint, "%w", err)
 	}
 	return err
+}
+
+// topicHint names the topic of a queue that has this name only for clients of AMQP, or returns "".
+func (q *queueClient) topicHint(ctx context.Context, name string) string {
+	topology, _ := routing.Describe(ctx, q.kafka.Request)
+	for declared := range topology.Queues() {
+		if n := declared.Name; n.Name == name && n.Topic() != name {
+			return fmt.Sprintf("commands know %s as %s", n.AsQueue(), n.Topic())
+		}
+	}
+	return ""
+}
+
+// deadLetterExchange names the dead-letter exchange of a queue for people; empty if none is known.
+func (q *queueClient) deadLetterExchange(ctx context.Context, name string) string {
+	if r, _ := (&operator.Cluster{Client: q.kafka}).QueueRouting(ctx, name); r != nil {
+		return r.DeadLetters
+	}
+	return ""
 }
 
 // unknownToBrokers matches the answer of an older controller to the configs of --fair, --per-key, --rate

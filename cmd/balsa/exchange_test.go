@@ -1,0 +1,114 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"balsa/cmd/balsa/internal/cli"
+)
+
+func TestExchanges(t *testing.T) {
+	s := &transcript{kafka: newBalsa(t)}
+	s.must("", "queue", "create", "billing", "-p", "1")
+	s.must("", "topic", "create", "history", "-p", "1")
+	for line := range strings.Lines(`list
+		create orders --type topic
+		create orders --type topic
+		create orders --type topic --if-not-exists
+		create orders --if-not-exists
+		create later --vhost shop --type x-delayed-message --arg x-delayed-type=direct --internal
+		create bad --arg alternate-exchange=5
+		create bad --arg nothing
+		bind orders --queue billing --key *.paid
+		bind orders --stream history --key #
+		bind amq.headers --exchange orders --arg x-match=any --arg n=5 --arg s="5" --arg l=[true,1.5]
+		bind orders --queue missing
+		bind orders
+		list
+		list --vhost shop -o json
+		describe orders
+		describe amq.headers -o json
+		describe later
+		describe later --vhost shop
+		unbind orders --queue billing
+		unbind orders --queue billing --key *.paid
+		unbind orders --queue billing --key *.paid --if-exists
+		delete orders --if-unused
+		delete amq.headers
+		delete orders
+		delete orders --if-exists
+		list`) {
+		s.commands("exchange " + line)
+	}
+	golden(t, "exchange", s.text.String())
+}
+
+func TestExchangeNamesStayText(t *testing.T) {
+	k := newBalsa(t)
+	const name = "a\x1b[2J\n\xff"
+	out := k.must("", "exchange", "create", name, "--vhost", name) +
+		k.must("", "exchange", "bind", name, "--vhost", name, "--exchange", name, "--key", name) +
+		k.must("", "exchange", "describe", name, "--vhost", name) + k.must("", "exchange", "list")
+	if strings.ContainsAny(out, "\x1b\xff") || strings.Count(out, "\n") != 8 {
+		t.Errorf("output: %q", out)
+	}
+	k.try("", "exchange", "describe", "a\x1b[2J\n\xfe", "--vhost", name).fails("no exchange")
+	k.must("", "exchange", "create", strings.Repeat("n", 255))
+	k.try("", "exchange", "create", strings.Repeat("n", 256)).exits(cli.ExitUsage, "AMQP allows 255")
+}
+
+const rabbitExport = "../../internal/client/rabbitmq/testdata/rabbitmq-4.json"
+
+func TestImportRabbitMQ(t *testing.T) {
+	s := &transcript{kafka: newBalsa(t)}
+	s.says("", "import rabbitmq --dry-run "+rabbitExport, "would import 2 exchanges, 3 queues and 4 bindings (9 new)")
+	s.commands("exchange list", "import rabbitmq "+rabbitExport, "import rabbitmq --vhost shpo "+rabbitExport,
+		"queue list", "queue describe shop--billing", "queue describe mail:out", "queue dead-letters shop--billing")
+
+	export, err := os.ReadFile(rabbitExport)
+	if err != nil {
+		t.Fatal(err)
+	}
+	changed := strings.NewReplacer(`"max-length":1000`, `"max-length":10`, "},", "},\r\n").Replace(string(export))
+	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(changed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, input := range []string{wide, "\ufeff" + changed} {
+		s.says(input, "import rabbitmq -", "imported 2 exchanges, 3 queues and 4 bindings (0 new)")
+	}
+	s.says("", "queue create shop--billing --if-not-exists --max-in-flight 500", "changed max-in-flight", "!dead")
+	s.says("", "queue describe shop--billing", "x-max-length=10\n", "exchange failed")
+	s.says("", "queue peek billing", "commands know queue 'billing' in vhost 'shop' as shop--billing")
+
+	const faulty = `{"exchanges":[{"name":"orders","type":"direct"}], "bindings":[{"source":"e","destination":"good"}],
+		"queues":[{"name":"bad","arguments":{"x-message-ttl":"5"}},{"name":"good"}]}`
+	s.run(faulty, "import", "rabbitmq", "-", "--vhost", "shop", "--dry-run")
+	s.run(faulty, "import", "rabbitmq", "-", "--vhost", "shop", "-o", "json")
+	golden(t, "import", varying.ReplaceAllString(s.text.String(), "…"))
+}
+
+func TestDoctorFindsDeadEnds(t *testing.T) {
+	k := newBalsa(t)
+	k.must(`{"exchanges":[{"name":"e","type":"direct","arguments":{"alternate-exchange":"failed"}}], "queues":[
+		{"name":"q","arguments":{"x-dead-letter-exchange":"failed"}},
+		{"name":"retry","arguments":{"x-dead-letter-exchange":"","x-dead-letter-routing-key":"parked"}}]}`,
+		"import", "rabbitmq", "-")
+	finds := func(want ...string) {
+		t.Helper()
+		stdout, stderr, code := k.balsa("", "doctor") // the exit code depends on the machine's disk
+		if expect(t, stdout, stderr, code, code, want...); len(want) == 0 && strings.Contains(stdout, "amqp") {
+			t.Errorf("a false alarm:\n%s", stdout)
+		}
+	}
+	finds("the dead letters of queue 'q' in vhost '/' reach no queue: exchange 'failed' does not exist",
+		"the unroutable messages of exchange 'e'", "queue 'parked' does not exist")
+	k.must("", "exchange", "create", "failed")
+	finds("exchange 'failed' has no binding")
+	k.must("", "queue", "create", "parked")
+	k.must("", "exchange", "bind", "failed", "--queue", "parked")
+	finds()
+}

@@ -1,0 +1,42 @@
+package doctor
+
+import (
+	"balsa/internal/human"
+	"balsa/protocol"
+)
+
+// judgeRouting is silent if there is nothing to say. It only warns of the topology, because a
+// program may still declare the rest of it. Every broker reports all of its problems.
+func (e *examination) judgeRouting() (found []finding) {
+	var worst protocol.RoutingHealth
+	for _, c := range e.checkups() {
+		if c.health == nil || c.health.Routing == nil {
+			continue
+		}
+		h := c.health.Routing
+		if h.Blocked > 0 {
+			found = append(found, faultf("free disk space on the nodes of their queues; see `balsa cluster status`",
+				"node %d has blocked %s, because a disk is full",
+				c.health.Node, human.Plural(int64(h.Blocked), "AMQP connection")))
+		}
+		if len(h.Dormant)+len(h.DeadEnds) > len(worst.Dormant)+len(worst.DeadEnds) {
+			worst = *h
+		}
+	}
+	for _, text := range worst.Dormant {
+		found = append(found, warningf("give the right back, or declare, bind or import it again as a user who has it",
+			"%s", text))
+	}
+	for _, text := range worst.DeadEnds {
+		found = append(found, warningf("to keep them, complete the route: `balsa exchange create` and `bind`",
+			"%s", text))
+	}
+	if worst.More > 0 {
+		found = append(found, warningf("mend those above, and run `balsa doctor` again",
+			"more routes are broken: %d", worst.More))
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	return conclude("amqp", "", found)
+}

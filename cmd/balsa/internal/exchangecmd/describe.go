@@ -1,0 +1,45 @@
+package exchangecmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/client/operator"
+)
+
+type describeCmd struct {
+	oneExchange
+	cli.Format
+}
+
+// description is the output of the command.
+type description struct {
+	*operator.Exchange
+
+	Incoming []operator.Binding `json:"incoming_bindings"`
+}
+
+// Run shows the exchange, and the bindings to it and from it.
+func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
+	return withSession(ctx, &c.Connection, func(_ context.Context, s *session) error {
+		d := description{s.DescribeExchange(c.name()), s.BindingsToExchange(c.name())}
+		if d.Exchange == nil {
+			return noExchange(c.name())
+		}
+		if c.JSON() {
+			return cli.PrintJSON(std.Out, d)
+		}
+		cli.PrintDeclaration(std.Out, d.Type+" exchange", &d.Declaration)
+		if d.Name == "" {
+			fmt.Fprintln(std.Out, "it routes each message to the queue that its routing key names")
+			return nil
+		}
+		if d.ACLTopic != d.Name {
+			fmt.Fprintf(std.Out, "in ACLs: topic %s\n", d.ACLTopic)
+		}
+		cli.PrintBindings(std.Out, slices.Concat(d.Incoming, d.Bindings))
+		return nil
+	})
+}
