@@ -40,6 +40,18 @@ func TestFirstPages(t *testing.T) {
 	tell(t, steps, nil)
 }
 
+func TestRabbitMQPages(t *testing.T) {
+	t.Parallel()
+	if !hasModule(t, "pika") {
+		testenv.Missing(t, "pika is not installed")
+	}
+	_, moving, _ := strings.Cut(readPage(t, "docs/moving.md"), "## From RabbitMQ\n")
+	moving, _, _ = strings.Cut(moving, "\n## ")
+	moving = strings.ReplaceAll(moving, "definitions.json", "internal/client/rabbitmq/testdata/rabbitmq-4.json")
+	steps := []step{{"scripts/cluster.sh up --nodes 1 --amqp", "..."}, {"export BALSA_BROKERS=localhost:9092", ""}}
+	tell(t, append(steps, stepsOf(t, readPage(t, "docs/amqp.md")+moving)...), nil)
+}
+
 func TestSchedulesPage(t *testing.T) {
 	t.Parallel()
 	steps := []step{{"scripts/cluster.sh up --nodes 1", "..."}, {"export BALSA_BROKERS=localhost:9092", ""}}
@@ -126,10 +138,14 @@ func runnable(t *testing.T, command string) bool {
 			return without(t, client)
 		}
 	}
-	if strings.HasPrefix(command, "python3 ") {
-		return exec.CommandContext(t.Context(), "python3", "-c", "import boto3").Run() == nil || without(t, "boto3")
+	if strings.HasPrefix(command, "python3 ") && !strings.Contains(command, "import pika") {
+		return hasModule(t, "boto3") || without(t, "boto3")
 	}
 	return strings.HasSuffix(command, " &") || !regexp.MustCompile(`^(make|export PATH|balsa server)\b|10\.0\.0\.`).MatchString(command)
+}
+
+func hasModule(t *testing.T, name string) bool {
+	return exec.CommandContext(t.Context(), "python3", "-c", "import "+name).Run() == nil
 }
 
 // without leaves out a command whose client is missing, unless every check must run.
@@ -146,12 +162,13 @@ func tell(t *testing.T, steps []step, masks []mask) {
 	t.Helper()
 	root, err := harness.Root()
 	must(t, err)
-	ports, err := harness.FreePorts(304) // node N has the base port plus N, and plus 100, 200 and 300 more
+	ports, err := harness.FreePorts(404) // node N has the base port plus N, and plus 100, 200, 300 and 400 more
 	must(t, err)
 	base, home := ports[0]-1, t.TempDir()
 	must(t, os.Symlink(balsa, filepath.Join(home, "balsa")))
 	cluster := " --dir " + filepath.Join(home, "cluster")
 	addresses := []string{"localhost:9092", fmt.Sprint("127.0.0.1:", base+1), "localhost:9324", fmt.Sprint("127.0.0.1:", base+201)}
+	addresses = append(addresses, "localhost:5672", fmt.Sprint("127.0.0.1:", base+401))
 	for i := 1; i <= 4; i++ {
 		addresses = append(addresses, fmt.Sprint("127.0.0.1:", 19090+i), fmt.Sprint("127.0.0.1:", base+i))
 	}

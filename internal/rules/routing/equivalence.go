@@ -25,12 +25,15 @@ func (q *Queue) differsFrom(current *Queue) *amqp.Error {
 	if q.Exclusive != current.Exclusive {
 		return locked(q.Name)
 	}
-	subject := q.Name.AsQueue()
+	subject, kind := q.Name.AsQueue(), q.kind()
+	if _, named := q.Arguments.Get(ArgQueueType); !named {
+		kind = current.kind() // the program may count on RabbitMQ's default_queue_type
+	}
 	return cmp.Or(
 		differ(subject, "durable", q.Durable, current.Durable),
 		differ(subject, "auto_delete", q.AutoDelete, current.AutoDelete),
 		argumentsDiffer(subject, queueArguments,
-			q.Arguments.With(ArgQueueType, q.kind()), current.Arguments.With(ArgQueueType, current.kind())),
+			q.Arguments.With(ArgQueueType, kind), current.Arguments.With(ArgQueueType, current.kind())),
 	)
 }
 
