@@ -63,6 +63,7 @@ func (s *Server) amqpConfig() amqpserver.Config {
 		Contact:  s.leaders.Contact,
 		Alive:    s.leaders.Alive,
 		Peers:    s.peers,
+		Shares:   s.remote.ShareStates,
 		Control:  s.control,
 		Client:   func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
 		Rights: func(c access.Caller) *access.Rights {

@@ -94,7 +94,7 @@ var services = [...]rules{
 	HistoryCopy:   {"HistoryCopy", 5 * time.Second, small, liveProcess},
 	Workers:       {"Workers", time.Second, lists, liveProcess},
 
-	Replies: {"Replies", 5 * time.Second, lists, fenced},
+	Replies: {"Replies", time.Minute, lists, fenced},
 	Holders: {"Holders", time.Second, small, liveProcess},
 }
 

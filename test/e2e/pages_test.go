@@ -112,7 +112,8 @@ func stepsOf(t *testing.T, text string) []step {
 	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		for _, entry := range strings.Split("\n"+strings.ReplaceAll(block[1], "\\\n", ""), "\n$ ")[1:] {
 			command, output, _ := strings.Cut(entry, "\n")
-			if input, rest, ok := strings.Cut(output, "\nEND\n"); ok { // a here-document
+			if input, rest, ok := strings.Cut(strings.TrimSuffix(output, "\n")+"\n", "\nEND\n"); ok {
+				// It is a here-document.
 				command, output = command+"\n"+input+"\nEND", rest
 			}
 			if strings.HasPrefix(command, "curl ") { // the pages leave out the XML

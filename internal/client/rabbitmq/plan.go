@@ -96,7 +96,7 @@ func (p *planner) addVHosts(d *definitions) {
 		if p.wants(&v.Name) && kind != classic && kind != "undefined" {
 			p.defaults[v.Name] = kind
 			p.notes = append(p.notes, fmt.Sprintf("vhost '%s' has no default queue type here: "+
-				"clients must declare its %s queues with x-queue-type", v.Name, kind))
+				"later queues follow the rules of %s only with x-queue-type", v.Name, kind))
 		}
 	}
 }

@@ -216,6 +216,12 @@ func (q *Queue) Expires() time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
+// OutlivesMessages says whether x-message-ttl ends no later than x-expires.
+func (q *Queue) OutlivesMessages() bool {
+	ms, ok := q.limit(ArgMessageTTL)
+	return ok && ms <= q.Expires().Milliseconds()
+}
+
 // DeadLetterExchange returns the exchange for dead letters. routingKey is nil if they keep theirs.
 // q may be nil.
 func (q *Queue) DeadLetterExchange() (exchange Name, routingKey *string, ok bool) {

@@ -253,7 +253,7 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 		if err := q.check(); err != nil {
 			return err
 		}
-		p.put(edited(q, func(q *Queue) { q.Used = p.Version }))
+		p.put(edited(q, func(q *Queue) { q.Used = 0 }))
 		return nil
 	}
 	if err := p.ReachQueue(q.Name, p.Connection); err != nil {

@@ -68,7 +68,8 @@ type Queue struct {
 	Arguments           amqp.Table
 	Policy              amqp.Table // as that of an Exchange
 	Owner               Owner      // for the dead-letter exchange
-	// Used is the version of the metadata at the last use that x-expires counts.
+	// Used is the version of the metadata at the last use that x-expires counts. It is 0 until a
+	// client has finished declaring the queue.
 	Used uint64
 }
 

@@ -72,7 +72,7 @@ func (ch *channel) sendGot(from routing.Name, m *queue.Message, noAck bool) *amq
 	}
 	c.sendContent(ch.number, &amqp.BasicGetOK{
 		Tag: ch.track(m, nil, noAck), Redelivered: m.Deliveries > 1,
-		Exchange: content.Exchange, Key: content.Key, Messages: waiting,
+		Exchange: content.Exchange, Key: content.Key, Messages: waiting.ready,
 	}, &content)
 	return nil
 }

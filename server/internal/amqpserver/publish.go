@@ -122,10 +122,10 @@ func (ch *channel) forward(p *publishing) {
 	defer c.mu.Unlock()
 	ch.confirms.add(p)
 	p.pending++ // so that no answer is the last one before the loop ends
-	if node, direct := requesterNode(&p.Message); direct {
+	if _, direct := requesterNode(&p.Message); direct {
 		c.beginSending(p.bytes)
 		p.pending++
-		s.replies.add(node, p)
+		s.replies.add(p.Key, p)
 	}
 	for _, queue := range p.route.Queues {
 		t := image.TopicsByName[routing.Name{VHost: c.vhost, Name: queue}.Topic()]

@@ -11,10 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/routing"
-	"balsa/internal/timers"
-	"balsa/protocol/queue"
 )
 
 // queueName returns the queue that a method names.
@@ -59,40 +56,50 @@ func (ch *channel) catchUp(queue routing.Name) {
 func uniqueName(prefix string) string { return prefix + rand.Text()[:22] }
 
 func (ch *channel) declareQueue(m *amqp.QueueDeclare) *amqp.Error {
-	c, s := ch.conn, ch.server
-	if strings.HasPrefix(m.Queue, replyQueue) {
-		return ch.answer(c.findRequester(m.Queue), m.NoWait, &amqp.QueueDeclareOK{Queue: m.Queue, Consumers: 1})
-	}
-	name := c.nameOf(m.Queue)
-	existed := s.state().Kind(name.Topic()) != routing.NoTopic
-	var err *amqp.Error
+	name := ch.conn.nameOf(m.Queue)
 	switch {
+	case strings.HasPrefix(m.Queue, replyQueue):
+		return ch.answer(ch.conn.findRequester(m.Queue), m.NoWait, &amqp.QueueDeclareOK{Queue: m.Queue, Consumers: 1})
 	case m.Passive:
 		name.Name = cmp.Or(name.Name, ch.lastQueue)
-		err = c.findQueue(name)
 	case strings.HasPrefix(name.Name, routing.ReservedPrefix):
-		err = amqp.Errorf(amqp.AccessRefused, "queue name '%s' contains reserved prefix 'amq.*'", name.Name)
-	default:
-		name.Name = cmp.Or(name.Name, uniqueName("amq.gen-"))
-		err = c.createQueue(name, m)
+		return amqp.Errorf(amqp.AccessRefused, "queue name '%s' contains reserved prefix 'amq.*'", name.Name)
+	case name.Name == "":
+		name.Name = uniqueName("amq.gen-")
 	}
-	if err != nil {
-		return err
+	waiting, err := ch.ensureQueue(name, m)
+	if err != nil && err.Code == amqp.NotFound && !m.Passive { // it has just expired, or lost its last consumer
+		waiting, err = ch.ensureQueue(name, m)
 	}
 	ch.lastQueue = name.Name
-	ok := &amqp.QueueDeclareOK{Queue: name.Name}
-	if !existed && !m.Passive {
-		return ch.answer(queueError(name, c.client.Queues.Subscribe(s.life, name.Topic(), name.Topic())), m.NoWait, ok)
-	}
-	if err := s.use(name); err != nil {
-		return err
-	}
-	ch.catchUp(name)
-	ok.Messages, err = c.countWaiting(name)
-	for range s.state().ConsumersOf(name.Topic()) {
+	ok := &amqp.QueueDeclareOK{Queue: name.Name, Messages: waiting.ready}
+	for range ch.server.state().ConsumersOf(name.Topic()) {
 		ok.Consumers++
 	}
 	return ch.answer(err, m.NoWait, ok)
+}
+
+// ensureQueue finds or creates a queue, and counts its messages.
+func (ch *channel) ensureQueue(name routing.Name, m *amqp.QueueDeclare) (waiting backlog, err *amqp.Error) {
+	c, s, topic := ch.conn, ch.server, name.Topic()
+	existed := m.Passive || s.state().Kind(topic) != routing.NoTopic
+	if m.Passive {
+		err = c.findQueue(name)
+	} else {
+		err = c.createQueue(name, m)
+	}
+	switch {
+	case err != nil:
+	case existed:
+		ch.catchUp(name)
+		waiting, err = c.countWaiting(name)
+	default:
+		err = queueError(name, c.client.Queues.Subscribe(s.life, topic, topic))
+	}
+	if err != nil {
+		return waiting, err
+	}
+	return waiting, cmp.Or(s.use(name), s.state().Reach(name, c.id))
 }
 
 func (c *conn) findQueue(name routing.Name) *amqp.Error {
@@ -121,44 +128,6 @@ func (c *conn) createQueue(name routing.Name, m *amqp.QueueDeclare) *amqp.Error 
 	return nil
 }
 
-// countWaiting returns the number of messages that are ready for delivery.
-func (c *conn) countWaiting(name routing.Name) (uint32, *amqp.Error) {
-	var n int64
-	var err error
-	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {
-		n, err = c.askForWaiting(name.Topic())
-		return err != nil && queue.Temporary(err)
-	})
-	return uint32(min(n, math.MaxUint32)), queueError(name, err)
-}
-
-func (c *conn) askForWaiting(topic string) (n int64, _ error) {
-	ctx, queues := c.server.life, c.client.Queues
-	groups, err := queues.Describe(ctx, topic)
-	if err == nil && len(groups[topic][topic]) == 0 && c.server.state().Queue(topic) != nil {
-		err = queues.Subscribe(ctx, topic, topic) // its declaration is under way, or was interrupted
-	}
-	if err != nil && !kafkaerr.IsDenied(err) {
-		return 0, err
-	}
-	if len(groups[topic][topic]) == 0 { // a stream, or the client may not see the group
-		stored, err := queues.Stored(ctx, topic)
-		for _, p := range stored {
-			n += p.Messages
-		}
-		return n, err
-	}
-	for _, partitions := range groups[topic] {
-		for _, p := range partitions {
-			if p.Err != nil {
-				return 0, p.Err
-			}
-			n += max(p.Lag-max(p.InFlight, 0)-max(p.Delayed, 0), 0)
-		}
-	}
-	return n, nil
-}
-
 func (ch *channel) purge(m *amqp.QueuePurge) *amqp.Error {
 	name, refused := ch.openQueue(m.Queue)
 	if refused != nil {
@@ -183,9 +152,10 @@ func (ch *channel) deleteQueue(m *amqp.QueueDelete) *amqp.Error {
 		return ch.answer(err, m.NoWait, ok)
 	}
 	ch.catchUp(name)
-	switch ok.Messages, err = c.countWaiting(name); {
+	waiting, err := c.countWaiting(name)
+	switch ok.Messages = waiting.ready; {
 	case err != nil:
-	case m.IfEmpty && ok.Messages > 0:
+	case m.IfEmpty && waiting != backlog{}:
 		err = failed("%s not empty", name.AsQueue())
 	case state.Queue(name.Topic()) == nil: // it may have further groups
 		err = queueError(name, c.client.Queues.Drop(ch.server.life, name.Topic()))

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/peer"
@@ -71,8 +73,9 @@ func (c *conn) findRequester(address string) *amqp.Error {
 // maxReplyBytes bounds one call, unless a single reply is larger.
 const maxReplyBytes = 1 << 20
 
-// sendReplies passes direct replies to the node of their requesters.
-func (s *Server) sendReplies(node raft.NodeID, batch []*publishing) {
+// sendReplies passes direct replies to the node of their requester.
+func (s *Server) sendReplies(_ string, batch []*publishing) {
+	node, _ := requesterNode(&batch[0].Message)
 	for len(batch) > 0 {
 		var request replies
 		for bytes := 0; len(request) < len(batch) && bytes < maxReplyBytes; {
@@ -84,7 +87,7 @@ func (s *Server) sendReplies(node raft.NodeID, batch []*publishing) {
 		for i, p := range batch[:len(request)] {
 			c := p.channel.conn
 			c.mu.Lock()
-			p.routed, p.refused = err == nil && outcomes[i] == replied, err != nil || outcomes[i] == noRoom
+			p.routed, p.refused = err == nil && outcomes[i] == replied, err != nil
 			p.answered()
 			p.channel.flushConfirms()
 			c.endSending(p.bytes)
@@ -118,19 +121,27 @@ func (s *Server) serveReplies(_ context.Context, _ raft.NodeID, request replies)
 	return outcomes, nil
 }
 
+// deliverReply waits for a slow requester, and at last closes its connection. So no reply is dropped
+// in silence.
 func (ch *channel) deliverReply(r reply) (outcome byte) {
 	if r.header == nil {
 		return replied
 	}
 	content := routing.Message{Body: r.body}
 	_, err := amqp.DecodeHeader(r.header, &content.Properties)
-	ch.conn.mu.Lock()
-	defer ch.conn.mu.Unlock()
-	switch {
-	case err != nil || ch.replyTag == "":
+	c := ch.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for waited := time.Duration(0); c.writable() && !c.hasOutputRoom(len(r.body)); waited += roomPause {
+		if waited >= stallTime {
+			c.failLocked(amqp.Errorf(amqp.ResourceError, "direct replies have found no room for %v", stallTime), 0)
+		}
+		c.mu.Unlock()
+		timers.Sleep(c.alive, roomPause)
+		c.mu.Lock()
+	}
+	if err != nil || ch.replyTag == "" || !c.writable() {
 		return noRequester
-	case !ch.conn.hasOutputRoom(len(r.body)):
-		return noRoom
 	}
 	ch.server.counts.delivered.Add(1)
 	m := &amqp.BasicDeliver{Consumer: ch.replyTag, Tag: ch.unacked.nextTag(), Key: r.address}
@@ -155,7 +166,6 @@ type (
 const (
 	noRequester byte = iota
 	replied
-	noRoom
 )
 
 // Fields implements peer.Message.

@@ -20,6 +20,7 @@ import (
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/cluster"
+	"balsa/server/coordinator"
 	"balsa/server/internal/ownership"
 	"balsa/server/peer"
 )
@@ -33,6 +34,7 @@ type Config struct {
 	Contact  Contact
 	Alive    func(raft.NodeID) bool
 	Peers    *peer.Peers
+	Shares   coordinator.ShareStates
 	// Control sends the broker's own requests to the controller.
 	Control routing.Send
 	// Client returns the client that acts for a caller. Connections share batches if they get the
@@ -88,8 +90,8 @@ type Server struct {
 
 	outboxes    batcher[outboxKey, outgoing]
 	settlements batcher[*channel, settlement]
-	operations  batcher[*Client, operation] // nil: those of the broker
-	replies     batcher[raft.NodeID, *publishing]
+	operations  batcher[*Client, operation]  // nil: those of the broker
+	replies     batcher[string, *publishing] // by address
 
 	mu         sync.Mutex // guards the fields below
 	stopping   bool

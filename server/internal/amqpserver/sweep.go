@@ -3,7 +3,6 @@ package amqpserver
 import (
 	"time"
 
-	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -45,7 +44,8 @@ func (w *stopwatch[K]) elapsed(key K, now time.Time) time.Duration {
 func (s *Server) sweep(w *sweeper) {
 	l, _ := s.Machine.WatchLeadership()
 	controls := l.Ready && l.Leader == raft.NodeID(s.Process.Node)
-	s.cleanUp(w.due(s.Machine.Image(), controls, time.Now()))
+	image := s.Machine.Image()
+	s.cleanUp(s.spareDeadLetters(image, w.due(image, controls, time.Now())))
 	s.uses.Range(func(topic, next any) bool {
 		if time.Now().After(next.(time.Time)) {
 			s.uses.CompareAndDelete(topic, next)
@@ -77,9 +77,8 @@ func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops [
 	}
 	t := image.Routing
 	for q := range t.Queues() {
-		expires := q.Expires()
 		if q.Exclusive != (routing.Holder{}) && gone(q.Exclusive, false) ||
-			controls && expires > 0 && !t.InUse(q.Name.Topic()) && w.unused.elapsed(q, now) >= expires+useInterval(q) {
+			controls && q.Expires() > 0 && !t.InUse(q.Name.Topic()) && w.unused.elapsed(q, now) >= lifetime(q) {
 			ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q})
 		}
 	}
@@ -89,25 +88,4 @@ func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops [
 		}
 	}
 	return ops
-}
-
-// useInterval is how often a node stores that a queue with x-expires is used. The queue lives longer
-// by as much.
-func useInterval(q *routing.Queue) time.Duration { return min(q.Expires()/4, time.Minute) }
-
-// use restarts the time of a queue's x-expires.
-func (s *Server) use(name routing.Name) *amqp.Error {
-	state, topic, now := s.state(), name.Topic(), time.Now()
-	q := state.Queue(topic)
-	if q.Expires() == 0 || state.InUse(topic) {
-		return nil
-	}
-	if next, ok := s.uses.Load(topic); ok && now.Before(next.(time.Time)) {
-		return nil
-	}
-	err := s.do(nil, routing.Operation{Verb: routing.Use, Entry: q})
-	if err == nil {
-		s.uses.Store(topic, now.Add(useInterval(q)))
-	}
-	return err
 }

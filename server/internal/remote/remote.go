@@ -40,6 +40,7 @@ type Services struct {
 	Transactions *Transactions
 	Queues       *Queues
 	Extents      *Extents
+	ShareStates  *ShareStates
 }
 
 // Serve answers the senders of all nodes from this node's partitions and coordinator shards.
@@ -48,6 +49,7 @@ func Serve(c Config, partitions *partition.Manager, shards *coordinator.Host) Se
 		MarkerWriter: MarkerWriter{partitions: partitions, shards: shards},
 		Transactions: &Transactions{Config: c, coordinator: shards},
 		Queues:       &Queues{Config: c, partitions: partitions, committed: shards.Committed},
+		ShareStates:  &ShareStates{Config: c},
 		Extents:      &Extents{Config: c, partitions: partitions},
 	}
 	peer.Handle(c.Peers, markersService, s.MarkerWriter.serve)
