@@ -24,7 +24,8 @@ func realPlans(which string, first uint64, count int) (iter.Seq[*plan.Plan], err
 		return nil, fmt.Errorf("-real %s: must be streams or queues", which)
 	}
 	wanted := func(w plan.Work) bool {
-		return !w.Has(plan.Inherited) && slices.Contains([]plan.WorkKind{plan.Queue, plan.FIFO, plan.Replay}, w.Kind) == (which == "queues")
+		isQueue := slices.Contains([]plan.WorkKind{plan.Queue, plan.FIFO, plan.Replay}, w.Kind)
+		return !w.Has(plan.Inherited) && w.Kind != plan.AMQP && isQueue == (which == "queues")
 	}
 	var plans []*plan.Plan
 	for seed := first; len(plans) < count; seed++ {

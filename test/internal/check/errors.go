@@ -12,7 +12,7 @@ import (
 // is lost or damaged, or that its queue is gone.
 var alarming = []string{
 	"OUT_OF_ORDER_SEQUENCE_NUMBER", "CORRUPT_MESSAGE", "UNKNOWN_SERVER_ERROR", "lost records", "crc", history.Malformed,
-	"keeps no messages", "QueueDoesNotExist", "NonExistentQueue",
+	"keeps no messages", "QueueDoesNotExist", "NonExistentQueue", "NOT_FOUND - no",
 }
 
 // Errors checks the errors that clients got. In a calm run, only expected ones are allowed.

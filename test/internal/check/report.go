@@ -39,6 +39,8 @@ const (
 	WrongDeath      Kind = "dead letter without a reason"
 	Miscounted      Kind = "miscounted"
 	OverLimit       Kind = "too many of a key in flight"
+	OverLength      Kind = "queue exceeds its length"
+	TwoActive       Kind = "two active consumers"
 	OverRate        Kind = "rate of a key exceeded"
 	Unfair          Kind = "unfair turn"
 	Overtaken       Kind = "less urgent message first"

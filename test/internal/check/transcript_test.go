@@ -44,6 +44,8 @@ func parse(t *testing.T, transcript string) (events []*history.Event) {
 				e.Expiry = seconds(value)
 			case "until":
 				e.Until = seconds(value)
+			case "channel":
+				e.Channel = value
 			case "message":
 				e.MessageID = value
 			default:

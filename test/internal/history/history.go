@@ -60,6 +60,12 @@ const (
 	Led   Op = "led"   // Partition has one working leader from Begin to End, and clients can know it
 )
 
+// Active says that the consumer of a Channel got its first message at Begin, and lasted until End.
+const Active Op = "active"
+
+// Redelivered is the Label of a Receive with that flag of AMQP.
+const Redelivered = "redelivered"
+
 // Measure is a figure of a compared work. Group is the kind of client, Label the task, Key what was
 // counted.
 const Measure Op = "measure"
@@ -115,6 +121,7 @@ type Event struct {
 	Key       string
 	Label     string
 	Txn       string
+	Channel   string // of AMQP
 	Receipt   string // names a delivery where Count does not
 	MessageID string // the MessageId of SQS, if the client notes it
 	Count     int
@@ -145,7 +152,16 @@ func (e *Event) String() string {
 	if e.Topic != "" && e.Offset >= 0 {
 		fmt.Fprintf(&b, "/%d@%d", e.Partition, e.Offset)
 	}
-	for _, f := range [][2]string{{"id", e.ID}, {"group", e.Group}, {"key", e.Key}, {"label", e.Label}, {"txn", e.Txn}, {"receipt", e.Receipt}, {"err", e.Err}} {
+	for _, f := range [][2]string{
+		{"id", e.ID},
+		{"group", e.Group},
+		{"key", e.Key},
+		{"label", e.Label},
+		{"txn", e.Txn},
+		{"channel", e.Channel},
+		{"receipt", e.Receipt},
+		{"err", e.Err},
+	} {
 		if f[1] != "" {
 			fmt.Fprintf(&b, " %s=%s", f[0], f[1])
 		}

@@ -78,7 +78,8 @@ func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
 	case plan.DropAnswers:
 		kafka := w.network.DropAnswers(netip.AddrPortFrom(n.ip, kafkaPort), float64(s.Value)/100)
 		sqs := w.network.DropAnswers(netip.AddrPortFrom(n.ip, sqsPort), float64(s.Value)/100)
-		return func() bool { return kafka()+sqs() > 0 }
+		amqp := w.network.DropAnswers(netip.AddrPortFrom(n.ip, amqpPort), float64(s.Value)/100)
+		return func() bool { return kafka()+sqs()+amqp() > 0 }
 	case plan.LoseDisk:
 		release := n.hold()
 		n.end(n.process(), true)

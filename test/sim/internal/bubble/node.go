@@ -21,7 +21,7 @@ import (
 	"balsa/test/sim/internal/work"
 )
 
-const kafkaPort, peerPort, adminPort, sqsPort = 9092, 9192, 9292, 9324
+const kafkaPort, peerPort, adminPort, sqsPort, amqpPort = 9092, 9192, 9292, 9324, 5672
 
 // restartDelay is how long a node stays down after it has ended with an error, as under systemd.
 const restartDelay = time.Second
@@ -53,7 +53,10 @@ func address(id int32, port uint16) string { return netip.AddrPortFrom(nodeIP(id
 func peerAddress(id int32) string { return address(id, peerPort) }
 
 func (n *node) addresses() work.Node {
-	return work.Node{ID: n.id, Kafka: address(n.id, kafkaPort), SQS: address(n.id, sqsPort), Admin: address(n.id, adminPort)}
+	return work.Node{
+		ID: n.id, Kafka: address(n.id, kafkaPort), SQS: address(n.id, sqsPort), AMQP: address(n.id, amqpPort),
+		Admin: address(n.id, adminPort),
+	}
 }
 
 func (w *World) newNode(id int32) *node {
@@ -67,6 +70,9 @@ func (w *World) newNode(id int32) *node {
 func (n *node) config(dir string) config.Config {
 	c, at := work.BrokerConfig(n.world.plan, n.id), n.addresses()
 	c.DataDir, c.Listen, c.SQSListen, c.AdminListen = dir, at.Kafka, at.SQS, at.Admin
+	if n.world.plan.HasAMQP() {
+		c.AMQPListen = at.AMQP
+	}
 	if n.world.archive != nil {
 		c.ArchiveLocation = n.world.archive.location
 	}

@@ -52,6 +52,7 @@ func newGenerator(seed uint64) *generator {
 		w.Topic, w.Partitions = OldTopic(w.Kind), OldPartitions
 		w.With = append(slices.DeleteFunc(w.With, func(o Option) bool { return slices.Contains([]Option{Retention, Expiring, Deduplicated, Filtered}, o) }), Inherited)
 	}
+	g.amqp()
 	g.Grown = !g.Inherits() && g.IntN(8) == 0
 	g.steps()
 	g.widenWindows()

@@ -14,6 +14,9 @@ func BrokerConfig(p *plan.Plan, node int32) config.Config {
 	c.NodeID, c.AutoCreate = node, false
 	c.RetentionCheck, c.CleanerBackoff, c.CleanerBuffer = s.Housekeeping, s.Housekeeping, 1<<20
 	c.MinSessionTimeout, c.ConsumerSession, c.ConsumerHeartbeat = time.Second, s.Session, time.Second
+	if p.HasAMQP() && p.Replicas > 3 { // a declaration cannot choose
+		c.Replication = int16(p.Replicas)
+	}
 	if s.FollowerReads {
 		c.Rack, c.ReplicaSelector = Rack(node), config.RackAwareReplicaSelector
 	}

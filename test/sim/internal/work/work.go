@@ -51,6 +51,8 @@ func New(env *Env, w plan.Work) Work {
 		return &compared{topic: t}
 	case plan.Queue, plan.FIFO:
 		return &queueWork{topic: t}
+	case plan.AMQP:
+		return newAMQPWork(t)
 	case plan.Replay:
 		return &replay{queueWork: queueWork{topic: t}}
 	}
@@ -59,8 +61,8 @@ func New(env *Env, w plan.Work) Work {
 
 // Node has the addresses of a broker.
 type Node struct {
-	ID                int32
-	Kafka, SQS, Admin string
+	ID                      int32
+	Kafka, SQS, AMQP, Admin string
 }
 
 // Program is a client. name is new for each process.
