@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/routing"
+	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/controller"
@@ -22,6 +23,7 @@ type AwaitingController struct {
 	controller *controller.Controller
 	view       *View
 	apis       map[kmsg.Key]facts.API
+	absences   absences
 }
 
 // electionWait bounds how long a response is held back. Without a majority there is no election.
@@ -65,7 +67,10 @@ func (c *AwaitingController) DoFor(ctx context.Context, by acl.Principal, req km
 	if len(created) > 0 || changed {
 		ctx, cancel := context.WithTimeout(ctx, electionWait)
 		defer cancel()
-		c.awaitEverywhere(ctx)
+		expiry := time.Now().Add(recentTime)
+		if !c.awaitEverywhere(ctx) && binds(req) {
+			timers.Sleep(ctx, time.Until(expiry)) // until then, Contact.Recent lets a broker use its old bindings
+		}
 		c.view.await(ctx, c.groups(created))
 	}
 	return resp, nil
@@ -81,6 +86,15 @@ func declaredQueues(req *kmsg.IncrementalAlterConfigsRequest) (topics []string) 
 	return topics
 }
 
+// binds reports whether a request declares a binding.
+func binds(req kmsg.Request) bool {
+	alter, ok := req.(*kmsg.IncrementalAlterConfigsRequest)
+	return ok && slices.ContainsFunc(routing.OperationsIn(alter), func(op routing.Operation) bool {
+		_, isBinding := op.Entry.(*routing.Binding)
+		return isBinding && op.Verb == routing.Declare
+	})
+}
+
 const metadataService peer.Service[metadataVersion, peer.Empty] = peer.Metadata
 
 // metadataVersion asks a broker to answer when it has this version of the metadata.
@@ -93,11 +107,16 @@ func (v *metadataVersion) Fields(f *peer.Fields) { peer.Fixed64(f, v) }
 func (v *metadataVersion) RequiredMetadata(uint64) uint64 { return uint64(*v) }
 
 // awaitEverywhere waits until all live brokers have this broker's version of the metadata, or ctx
-// ends.
-func (c *AwaitingController) awaitEverywhere(ctx context.Context) {
+// ends. It reports whether each broker has answered, or has long been absent.
+func (c *AwaitingController) awaitEverywhere(ctx context.Context) bool {
 	v := c.view
 	alive := slices.DeleteFunc(v.Brokers(), func(n raft.NodeID) bool { return !v.host.Alive(n) })
-	peer.CallEach(ctx, v.peers, alive, metadataService, metadataVersion(v.Image().Version), func(raft.NodeID, peer.Empty, error) {})
+	current := map[raft.NodeID]bool{v.node: true}
+	peer.CallEach(ctx, v.peers, alive, metadataService, metadataVersion(v.Image().Version),
+		func(n raft.NodeID, _ peer.Empty, err error) { current[n] = err == nil })
+	return !slices.ContainsFunc(v.Brokers(), func(n raft.NodeID) bool {
+		return !current[n] && (v.Alive(n) || !c.absences.lasts(n))
+	})
 }
 
 // serveMetadata has nothing to do: package peer has waited for the version.
