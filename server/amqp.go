@@ -56,16 +56,17 @@ func (s *Server) amqpConfig() amqpserver.Config {
 	})
 	var rights access.Cache
 	return amqpserver.Config{
-		Process:  routing.Process{Node: int32(s.node), Incarnation: s.controller.Broker.Incarnation},
-		Version:  func() string { return s.Version },
-		Machine:  s.machine,
-		Resolver: s.resolver,
-		Contact:  s.leaders.Contact,
-		Alive:    s.leaders.Alive,
-		Peers:    s.peers,
-		Shares:   s.remote.ShareStates,
-		Control:  s.control,
-		Client:   func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
+		Process:   routing.Process{Node: int32(s.node), Incarnation: s.controller.Broker.Incarnation},
+		Version:   func() string { return s.Version },
+		Machine:   s.machine,
+		Resolver:  s.resolver,
+		Contact:   s.leaders.Contact,
+		Alive:     s.leaders.Alive,
+		HasLeader: s.leaders.HasLeader,
+		Peers:     s.peers,
+		Shares:    s.remote.ShareStates,
+		Control:   s.control,
+		Client:    func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
 		Rights: func(c access.Caller) *access.Rights {
 			if s.guard.authorizer == nil {
 				return nil

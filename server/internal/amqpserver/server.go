@@ -27,14 +27,15 @@ import (
 
 // Config connects a Server to its node. All fields are required, unless their comment allows nil.
 type Config struct {
-	Process  routing.Process
-	Version  func() string
-	Machine  *cluster.Machine
-	Resolver *cluster.Resolver
-	Contact  Contact
-	Alive    func(raft.NodeID) bool
-	Peers    *peer.Peers
-	Shares   coordinator.ShareStates
+	Process   routing.Process
+	Version   func() string
+	Machine   *cluster.Machine
+	Resolver  *cluster.Resolver
+	Contact   Contact
+	Alive     func(raft.NodeID) bool
+	HasLeader func(raft.GroupID) bool
+	Peers     *peer.Peers
+	Shares    coordinator.ShareStates
 	// Control sends the broker's own requests to the controller.
 	Control routing.Send
 	// Client returns the client that acts for a caller. Connections share batches if they get the

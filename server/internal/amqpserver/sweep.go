@@ -23,8 +23,9 @@ type sweeper struct {
 	holds func(routing.Holder) bool // says whether a holder of this process exists
 	alive func(raft.NodeID) bool
 
-	silent stopwatch[routing.Process]
-	unused stopwatch[*routing.Queue] // each use replaces the entry
+	silent     stopwatch[routing.Process]
+	unused     stopwatch[*routing.Queue] // each use replaces the entry
+	leaderless stopwatch[cluster.TopicID]
 }
 
 // stopwatch measures for how long keys have been named in every sweep.
@@ -44,6 +45,7 @@ func (w *stopwatch[K]) elapsed(key K, now time.Time) time.Duration {
 func (s *Server) sweep(w *sweeper) {
 	l, _ := s.Machine.WatchLeadership()
 	controls := l.Ready && l.Leader == raft.NodeID(s.Process.Node)
+	s.closeStranded(w, time.Now())
 	image := s.Machine.Image()
 	s.cleanUp(s.spareDeadLetters(image, w.due(image, controls, time.Now())))
 	s.uses.Range(func(topic, next any) bool {
@@ -52,6 +54,28 @@ func (s *Server) sweep(w *sweeper) {
 		}
 		return true
 	})
+}
+
+// closeStranded closes the connections whose exclusive queue has lacked a leader for lockTime. A
+// reassignment can move its only replica to another node, which may never come back.
+func (s *Server) closeStranded(w *sweeper, now time.Time) {
+	w.leaderless.beginSweep()
+	image := s.Machine.Image()
+	for q := range image.Routing.Queues() {
+		if q.Exclusive.Process != s.Process {
+			continue
+		}
+		t := image.TopicsByName[q.Name.Topic()]
+		if t == nil || s.HasLeader(raft.GroupID{Topic: t.ID}) || w.leaderless.elapsed(t.ID, now) < lockTime {
+			continue
+		}
+		s.mu.Lock()
+		c := s.conns[q.Exclusive.Number]
+		s.mu.Unlock()
+		if c != nil {
+			c.fail(amqp.Errorf(amqp.ConnectionForced, "the only replica of %s is unavailable", q.Name.AsQueue()), 0)
+		}
+	}
 }
 
 // hasEnded says whether a process has a successor, or its node has left the cluster.
