@@ -134,6 +134,7 @@ func TestAMQPNode(t *testing.T) {
 		"missed heartbeats":       amqpNode.missedHeartbeats,
 		"largest message":         amqpNode.largestMessage,
 		"publish before an error": amqpNode.publishBeforeAnError,
+		"slow requester":          amqpNode.slowRequester,
 		"delayed exchange":        amqpNode.delayedExchange,
 		"replay of a stream":      amqpNode.replayOfAStream,
 		"properties":              amqpNode.propertiesToKafkaAndBack,
@@ -179,6 +180,23 @@ func (n amqpNode) publishBeforeAnError() {
 	_, err = n.Reply()
 	wantReplyCode(n.T, err, amqp.PreconditionFailed)
 	n.wantBodies("early", "first")
+}
+
+// The requester reads only when more replies are published than the node buffers for it.
+func (n amqpNode) slowRequester() {
+	const replies, direct = 4, "amq.rabbitmq.reply-to"
+	n.Do(&amqp.QueueDeclare{Queue: "requests"}, &amqp.BasicConsume{Queue: direct, NoAck: true})
+	n.must(n.Publish(amqpclient.Message{Key: "requests", Properties: map[amqp.Property]string{amqp.ReplyTo: direct}}))
+	worker := connectAMQP(n.T, n.server)
+	request := worker.Do(&amqp.BasicGet{Queue: "requests", NoAck: true})
+	address := request.Properties.Get(amqp.ReplyTo)
+	reply := amqpclient.Message{Key: address, Body: strings.Repeat("x", 15<<20)}
+	for range replies {
+		worker.Write(reply.Frames(1))
+	}
+	for range replies {
+		n.wantDelivery(reply.Body)
+	}
 }
 
 func (n amqpNode) delayedExchange() {

@@ -3,6 +3,7 @@ package amqpserver
 import (
 	"time"
 
+	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/cluster"
