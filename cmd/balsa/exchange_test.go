@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
 
@@ -52,7 +53,7 @@ func TestExchangeNamesStayText(t *testing.T) {
 	out := k.must("", "exchange", "create", name, "--vhost", name) +
 		k.must("", "exchange", "bind", name, "--vhost", name, "--exchange", name, "--key", name) +
 		k.must("", "exchange", "describe", name, "--vhost", name) + k.must("", "exchange", "list")
-	if strings.ContainsAny(out, "\x1b\xff") || strings.Count(out, "\n") != 8 {
+	if strings.Contains(out, "\x1b") || !utf8.ValidString(out) || strings.Count(out, "\n") != 8 {
 		t.Errorf("output: %q", out)
 	}
 	k.try("", "exchange", "describe", "a\x1b[2J\n\xfe", "--vhost", name).fails("no exchange")

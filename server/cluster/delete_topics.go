@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"balsa/server/internal/owner"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/internal/owner"
 )
 
 // deleteTopics answers DeleteTopics. Versions up to 5 name topics, later ones may also give their

@@ -129,7 +129,7 @@ func TestManual(t *testing.T) {
 			one = "all"
 		}
 		row := fmt.Sprintf("\n| %s | %s | %s |", k, all, one)
-		if b.Name == "" || b.Remedy == "" || !strings.Contains(text, row) {
+		if b.Name == "" || b.Remedy == "" || !strings.Contains(text, strings.ReplaceAll(row, ",", "")) {
 			t.Errorf("docs/configuration.md lacks the row%s", row)
 		}
 	}
