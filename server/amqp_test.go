@@ -53,8 +53,9 @@ func launch(t *testing.T, p platform.Platform, c config.Config) (s *Server, stop
 	return s, func() { cancel(nil); running.Wait() }
 }
 
-// TestAMQPTranscripts runs the nodes in this process, where the race detector sees them.
-func TestAMQPTranscripts(t *testing.T) {
+// launchThree runs a cluster in this process, where the race detector sees it.
+func launchThree(t *testing.T) (addresses []string, stopLast func()) {
+	t.Helper()
 	ports, err := harness.FreePorts(3)
 	if err != nil {
 		t.Fatal(err)
@@ -66,14 +67,37 @@ func TestAMQPTranscripts(t *testing.T) {
 		for j, port := range ports {
 			c.Peers = append(c.Peers, config.Peer{ID: int32(j + 1), Address: fmt.Sprint("127.0.0.1:", port)})
 		}
-		nodes[i], _ = launch(t, platform.OS(), c)
+		nodes[i], stopLast = launch(t, platform.OS(), c)
 	}
-	var addresses []string
 	for _, s := range nodes {
 		<-s.Ready()
 		addresses = append(addresses, s.AMQPAddr())
 	}
+	return addresses, stopLast
+}
+
+func TestAMQPTranscripts(t *testing.T) {
+	addresses, _ := launchThree(t)
 	fixture.PlayAMQP(t, addresses, 4)
+}
+
+// The client is back before its first node has removed its consumer.
+func TestAMQPAutoDeleteAfterFailover(t *testing.T) {
+	addresses, stopLast := launchThree(t)
+	declare := []amqp.Method{
+		&amqp.ExchangeDeclare{Exchange: "news", Type: "fanout", AutoDelete: true},
+		&amqp.QueueDeclare{Queue: "inbox", AutoDelete: true},
+	}
+	use := []amqp.Method{amqpclient.Bind("news", "inbox", ""), &amqp.BasicConsume{Queue: "inbox"}}
+	first := amqpclient.Connect(t, amqpclient.Options{Address: addresses[2]})
+	second := amqpclient.Connect(t, amqpclient.Options{Address: addresses[0]})
+	first.Do(slices.Concat(declare, use)...)
+	go stopLast()
+	_, err := first.Reply()
+	wantReplyCode(t, err, amqp.ConnectionForced)
+	second.Do(declare...)
+	stopLast()
+	second.Do(use...)
 }
 
 // amqpNode is a node with one client of AMQP.

@@ -52,6 +52,9 @@ func (q *Queues) Subscribe(ctx context.Context, group, topic string) error {
 	defer s.leave(ctx)
 	for pause := time.Millisecond; ; pause = min(2*pause, retryPause) { // it usually takes two commits
 		done, err := s.attempt(ctx, t)
+		if !done && err == nil && pause == retryPause {
+			_, err = q.topic(ctx, topic) // it may have been deleted meanwhile
+		}
 		if done || err != nil && !Temporary(err) {
 			return err
 		}

@@ -80,7 +80,7 @@ func (ch *channel) register(sub *consumer) *amqp.Error {
 		return err
 	}
 	s.mu.Lock()
-	s.consumers[sub.entry.ID.Number] = struct{}{} // first, or a sweep would remove the entry
+	s.consumers[sub.entry.ID.Number] = ch.conn // first, or a sweep would remove the entry
 	s.mu.Unlock()
 	err := ch.conn.declare(sub.entry.Queue, &sub.entry)
 	if err != nil {

@@ -47,6 +47,9 @@ func (c *conn) declareExchange(m *amqp.ExchangeDeclare) *amqp.Error {
 	if name.Name == "" {
 		return routing.ErrDefaultExchange
 	}
+	if m.AutoDelete {
+		c.awaitExchangeSweep(name)
+	}
 	if !m.Passive {
 		return c.change(routing.Declare, &routing.Exchange{
 			Name: name, Type: m.Type, Durable: m.Durable, AutoDelete: m.AutoDelete, Internal: m.Internal,

@@ -28,6 +28,10 @@ func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
 	if refused != nil {
 		return refused
 	}
+	if q := ch.server.state().Queue(name.Topic()); q.Quorum() && q.SingleActive() {
+		return amqp.Errorf(amqp.ResourceLocked, "cannot obtain access to locked %s. basic.get operations "+
+			"are not supported by quorum queues with single active consumer", name.AsQueue())
+	}
 	if refused := cmp.Or(c.checkGroup(name), ch.server.use(name)); refused != nil {
 		return refused
 	}

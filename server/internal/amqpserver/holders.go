@@ -1,6 +1,7 @@
 package amqpserver
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -30,20 +31,34 @@ func (c *conn) declare(queue routing.Name, entry routing.Entry) (err *amqp.Error
 // otherwise be locked out by its own earlier connection, or lose its auto-delete queue with its
 // earlier consumer.
 func (c *conn) awaitSweep(topic string) {
-	s := c.server
-	timers.FollowLeader(c.alive, 2*deadAfter, func() bool {
-		topology := s.Machine.Image().Routing
-		q := topology.Queue(topic)
-		if q != nil && q.Exclusive != (routing.Holder{}) {
-			return !s.exists(q.Exclusive)
-		}
-		for other := range topology.ConsumersOf(topic) {
-			if matters := other.Exclusive || q != nil && q.AutoDelete; !matters || s.exists(other.ID) {
-				return false
+	timers.FollowLeader(c.alive, 2*deadAfter, func() bool { return c.server.abandoned(topic) })
+}
+
+// awaitExchangeSweep waits while an auto-delete exchange is about to go with its abandoned queues.
+func (c *conn) awaitExchangeSweep(name routing.Name) {
+	timers.FollowLeader(c.alive, 2*deadAfter, func() (doomed bool) {
+		for b := range c.server.Machine.Image().Routing.BindingsFrom(name) {
+			if doomed = !b.ToExchange && c.server.abandoned(b.Target().Topic()); !doomed {
+				break
 			}
 		}
-		return topology.InUse(topic)
+		return doomed
 	})
+}
+
+// abandoned says whether a queue is locked or kept alive by dead connections only.
+func (s *Server) abandoned(topic string) bool {
+	topology := s.Machine.Image().Routing
+	q := topology.Queue(topic)
+	if q != nil && q.Exclusive != (routing.Holder{}) {
+		return !s.exists(q.Exclusive)
+	}
+	for other := range topology.ConsumersOf(topic) {
+		if matters := other.Exclusive || q != nil && q.AutoDelete; !matters || s.exists(other.ID) {
+			return false
+		}
+	}
+	return topology.InUse(topic)
 }
 
 // exists says whether the node of a holder confirms it.
@@ -57,15 +72,26 @@ func (s *Server) exists(h routing.Holder) bool {
 }
 
 // holds says whether a connection or a consumer exists in this process.
-func (s *Server) holds(h routing.Holder) bool {
+func (s *Server) holds(h routing.Holder) bool { return s.connOf(h) != nil }
+
+func (s *Server) connOf(h routing.Holder) *conn {
+	if h.Process != s.Process {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_, consumes := s.consumers[h.Number]
-	return h.Process == s.Process && (consumes || s.conns[h.Number] != nil)
+	return cmp.Or(s.conns[h.Number], s.consumers[h.Number])
 }
 
+// serveHolders confirms no connection that is closing, because its client may be back already.
 func (s *Server) serveHolders(_ context.Context, _ raft.NodeID, h holder) (held, error) {
-	return held(s.holds(routing.Holder(h))), nil
+	c := s.connOf(routing.Holder(h))
+	if c == nil {
+		return false, nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return held(c.writable()), nil
 }
 
 const holdersService peer.Service[holder, held] = peer.Holders

@@ -98,7 +98,7 @@ type Server struct {
 	stopping   bool
 	evicted    time.Time // when evictStalled last looked
 	conns      map[uint64]*conn
-	consumers  map[uint64]struct{}
+	consumers  map[uint64]*conn
 	requesters map[string]*channel // by their address for direct replies
 }
 
@@ -110,7 +110,7 @@ func New(c Config) *Server {
 		inbound:  c.Bounds.Ledger(bounds.AMQPMessages),
 		outbound: c.Bounds.Ledger(bounds.AMQPMessages),
 		channels: c.Bounds.Ledger(bounds.AMQPChannels),
-		conns:    map[uint64]*conn{}, consumers: map[uint64]struct{}{}, requesters: map[string]*channel{},
+		conns:    map[uint64]*conn{}, consumers: map[uint64]*conn{}, requesters: map[string]*channel{},
 	}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.outboxes.flush, s.settlements.flush = s.store, (*channel).settle

@@ -70,10 +70,7 @@ func (s *Server) closeStranded(w *sweeper, now time.Time) {
 		if t == nil || s.HasLeader(raft.GroupID{Topic: t.ID}) || w.leaderless.elapsed(t.ID, now) < lockTime {
 			continue
 		}
-		s.mu.Lock()
-		c := s.conns[q.Exclusive.Number]
-		s.mu.Unlock()
-		if c != nil {
+		if c := s.connOf(q.Exclusive); c != nil {
 			c.fail(amqp.Errorf(amqp.ConnectionForced, "the only replica of %s is unavailable", q.Name.AsQueue()), 0)
 		}
 	}
