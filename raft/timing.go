@@ -45,8 +45,9 @@ func (t Timing) withDefaults() Timing {
 }
 
 // metadataCommit is Timing.Commit for the metadata group. It is short, because every broker answers
-// clients from its copy of the metadata.
-const metadataCommit = 20 * time.Millisecond
+// clients from its copy of the metadata, and a change waits for all copies. An idle group has no such
+// timer, see quiescence.
+const metadataCommit = 2 * time.Millisecond
 
 // maxAppendEntries is how many entries the library writes, sends and applies at once. It allocates
 // five lists of this length for each entry that comes alone. With a length of 256 they were more

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// announceDelay is how long a broker collects changes of leadership before it announces them.
-	announceDelay = 10 * time.Millisecond
+	// announcePause is the least time between two announcements, so that many changes share one.
+	announcePause = 10 * time.Millisecond
 	// announceAll is how often a broker announces all its leaderships, in case a broker missed a
 	// change.
 	announceAll = 10 * time.Second
@@ -164,15 +164,13 @@ func (t *Table) announce(ctx context.Context, brokers func() []raft.NodeID, peer
 		case <-repeat.C:
 			news = t.led()
 		case <-t.wake:
-			if !timers.Sleep(ctx, announceDelay) {
-				return
-			}
 			t.mu.Lock()
 			news, t.news = t.news, map[raft.GroupID]log.Epoch{}
 			t.mu.Unlock()
 		}
 		if len(news) > 0 {
 			peer.CallEach(ctx, peers, brokers(), leadersService, news, func(raft.NodeID, leaderships, error) {})
+			timers.Sleep(ctx, announcePause)
 		}
 	}
 }
