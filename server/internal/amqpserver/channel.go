@@ -34,7 +34,8 @@ type channel struct {
 	replyTag  string               // of the consumer of direct replies
 	shared    credit               // of all consumers together
 	unacked   unacked
-	renewal   *time.Timer // nil: it holds no locks
+	renewal   *time.Timer  // nil: it holds no locks
+	lingering []settlement // see ackLinger
 }
 
 // command is work for the executor of a channel: a client's method, a fault in its frames, or a
@@ -234,7 +235,7 @@ func (ch *channel) release() {
 	ch.stopConsumers(consumers...)
 	ch.getter.leave()
 	ch.requeue()
-	ch.server.settlements.wait(ch.server.life, ch) // first, so that the next single active consumer keeps the order
+	ch.awaitSettlements(ch.server.life) // first, so that the next single active consumer keeps the order
 	ch.unregister(consumers...)
 
 	c.mu.Lock()

@@ -130,7 +130,7 @@ func (ch *channel) cancel(tag string) {
 	}
 	if sub != nil {
 		ch.stopConsumers(sub)
-		ch.server.settlements.wait(ch.server.life, ch)
+		ch.awaitSettlements(ch.server.life)
 		ch.unregister(sub)
 	}
 }

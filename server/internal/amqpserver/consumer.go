@@ -32,11 +32,15 @@ func (c credit) left() int {
 
 // consumer fetches messages from a queue, and pushes them to its client.
 type consumer struct {
-	channel  *channel
-	tag      string
-	noAck    bool
-	entry    routing.Consumer
-	receiver receiver // used by run only
+	channel *channel
+	tag     string
+	noAck   bool
+	entry   routing.Consumer
+
+	// Used by run only:
+	receiver receiver
+	lingers  bool // mayLinger, by the metadata of version
+	version  uint64
 
 	running context.Context
 	stop    context.CancelFunc
@@ -172,7 +176,11 @@ func (c *consumer) fetchAgain(n, needed int) int {
 // deliver sends as many messages as the client takes. starved says that memory is short.
 func (c *consumer) deliver(messages []queue.Message) (rest []queue.Message, starved bool) {
 	ch, conn := c.channel, c.channel.conn
-	topology := conn.server.Machine.Image().Routing
+	image := conn.server.Machine.Image()
+	if c.version != image.Version {
+		c.version, c.lingers = image.Version, mayLinger(image, c.entry.Queue.Topic())
+	}
+	topology := image.Routing
 	quorum := topology.Queue(c.entry.Queue.Topic()).Quorum()
 	if !topology.Has(&c.entry) { // they may be of a new queue with this name
 		return messages, true

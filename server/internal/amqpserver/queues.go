@@ -49,7 +49,7 @@ func (ch *channel) catchUp(queue routing.Name) {
 	if s.counts.fullDisks.Load() == 0 {
 		s.outboxes.wait(ctx, outboxKey{ch.conn.client, queue.Topic()})
 	}
-	s.settlements.wait(ctx, ch)
+	ch.awaitSettlements(ctx)
 }
 
 // uniqueName returns a name that nobody can guess.

@@ -135,8 +135,8 @@ func fitting(headers amqp.Table) (kept amqp.Table) {
 func (ch *channel) track(m *queue.Message, by *consumer, noAck bool) (tag uint64) {
 	ch.server.counts.delivered.Add(1)
 	d := &delivery{tag: ch.unacked.nextTag(), receipt: m.Receipt, lockedUntil: m.LockedUntil}
-	if noAck {
-		ch.server.settlements.add(ch, settlement{d, queue.Accept})
+	if d.lingers = by != nil && by.lingers; noAck {
+		ch.queueSettlements(settlement{d, queue.Accept})
 		return d.tag
 	}
 	if d.consumer = by; by != nil {

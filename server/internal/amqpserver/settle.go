@@ -68,7 +68,7 @@ func (ch *channel) finish(all []settlement) {
 			s.consumer.refund()
 		}
 	}
-	ch.server.settlements.add(ch, all...)
+	ch.queueSettlements(all...)
 }
 
 func (ch *channel) recover(requeue bool) *amqp.Error {
@@ -106,7 +106,7 @@ func (ch *channel) renewLocks() {
 	}
 	ch.server.settlements.add(ch, renewals...)
 	c.mu.Unlock()
-	ch.server.settlements.wait(ch.server.life, ch)
+	ch.awaitSettlements(ch.server.life)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ch.renewal = nil

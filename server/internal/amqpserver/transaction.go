@@ -59,7 +59,7 @@ func (ch *channel) commit() *amqp.Error {
 	if refused {
 		return failed("partial tx completion")
 	}
-	ch.server.settlements.wait(ch.server.life, ch)
+	ch.awaitSettlements(ch.server.life)
 	return nil
 }
 

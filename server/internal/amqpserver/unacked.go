@@ -16,6 +16,7 @@ type delivery struct {
 
 	lockedUntil   time.Time // zero: the message is gone, so there is no lock to renew
 	inTransaction bool      // it is acknowledged, but not committed
+	lingers       bool      // see mayLinger
 	done          bool
 }
 
