@@ -95,21 +95,34 @@ func perfTestThroughput(ctx context.Context, s *amqpSettings, c *amqpCluster) ([
 	return figures, nil
 }
 
-// perfTestLatency measures from publish to delivery. Percentiles cannot be averaged, so the
-// measurement is one long interval. The interval before it is the warm-up.
+// perfTestLatency connects the clients to each node in turn, and reports the means. Left to itself,
+// PerfTest picks a node at random, and the queue's leader answers faster than the others.
+//
+// Percentiles are only reported for intervals, so each run has two: the warm-up and the measurement.
 func perfTestLatency(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]figure, error) {
-	seconds := int(s.duration.Seconds())
-	flags := fmt.Sprintf("-qpt 1 -c 100 -q 100 --rate 500 --interval %d --time %d", seconds, 2*seconds+2)
-	rows, err := c.perfTest(ctx, s, "latency", flags)
-	if err != nil {
-		return nil, err
+	seconds := max(int(s.duration.Seconds())/len(c.urls), 1)
+	flags := fmt.Sprintf("-qpt 1 -c 100 -q 100 --rate 500 --interval %d --time %d", seconds, 2*seconds+1)
+	figures := []figure{
+		{name: "latency at 500 messages/s, median, ms"},
+		{name: "latency at 500 messages/s, p99, ms"},
+		{name: "messages/s received meanwhile"},
 	}
-	rate, rateErr := rows.mean("received", 1, 1)
-	median, medianErr := rows.mean("median consumer latency", 1, 1)
-	p99, p99Err := rows.mean("99th p. consumer latency", 1, 1)
-	return []figure{
-		{"latency at 500 messages/s, median, ms", median / 1e3},
-		{"latency at 500 messages/s, p99, ms", p99 / 1e3},
-		{"messages/s received meanwhile", rate},
-	}, errors.Join(rateErr, medianErr, p99Err)
+	for _, url := range c.urls {
+		node := amqpCluster{dir: c.dir, urls: []string{url}}
+		rows, err := node.perfTest(ctx, s, "latency", flags)
+		if err != nil {
+			return nil, err
+		}
+		rate, rateErr := rows.mean("received", 1, 1)
+		median, medianErr := rows.mean("median consumer latency", 1, 1)
+		p99, p99Err := rows.mean("99th p. consumer latency", 1, 1)
+		if err := errors.Join(rateErr, medianErr, p99Err); err != nil {
+			return nil, err
+		}
+		fmt.Fprintf(os.Stderr, "  median: %.0f µs\n", median)
+		for i, value := range []float64{median / 1000, p99 / 1000, rate} {
+			figures[i].value += value / float64(len(c.urls))
+		}
+	}
+	return figures, nil
 }
