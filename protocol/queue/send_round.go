@@ -48,8 +48,13 @@ func (q *Queues) sendTogether(ctx context.Context, queue string, calls []*sendCa
 		return
 	}
 	var sending sync.WaitGroup
-	for partition, messages := range r.place(t) {
-		sending.Go(func() { r.sendTo(ctx, t, partition, messages) })
+	parts := r.place(t)
+	for partition, messages := range parts {
+		if len(parts) == 1 { // a new goroutine would have to grow its stack first
+			r.sendTo(ctx, t, partition, messages)
+		} else {
+			sending.Go(func() { r.sendTo(ctx, t, partition, messages) })
+		}
 	}
 	sending.Wait()
 	r.release(r.producer)

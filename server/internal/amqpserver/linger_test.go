@@ -1,0 +1,52 @@
+package amqpserver
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/internal/rules/routing"
+	"balsa/protocol/queue"
+	"balsa/server/cluster"
+)
+
+func TestOnlyAcknowledgementsLinger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ch, sent := &channel{conn: &conn{}, server: &Server{}}, make(chan int, 8)
+		ch.server.settlements.flush = func(_ *channel, batch []settlement) { sent <- len(batch) }
+		settle := func(kind queue.Kind, lingers bool) {
+			ch.conn.mu.Lock()
+			defer ch.conn.mu.Unlock()
+			ch.queueSettlements(settlement{&delivery{lingers: lingers}, kind})
+		}
+		begun := time.Now()
+		want := func(n int, at time.Duration) {
+			t.Helper()
+			if got := <-sent; got != n || time.Since(begun) != at {
+				t.Fatalf("sent %d after %v, want %d after %v", got, time.Since(begun), n, at)
+			}
+		}
+		settle(queue.Accept, true)
+		settle(queue.Release, true)
+		want(1, 0)
+		settle(queue.Accept, false)
+		want(1, 0)
+		settle(queue.Accept, true)
+		want(2, ackLinger)
+		settle(queue.Accept, true)
+		ch.awaitSettlements(t.Context())
+		want(1, ackLinger)
+	})
+}
+
+func TestNothingLingersInAnOrderedQueue(t *testing.T) {
+	image, q := cluster.NewImage(), &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}}
+	image.Routing = image.Routing.Apply(routing.Change{Entry: q})
+	_, configs := q.Configs()
+	if image.GroupConfigs = map[string]map[string]string{"q": configs}; !mayLinger(image, "q") {
+		t.Error("nothing lingers in a plain queue")
+	}
+	if configs["share.ordering"] = "key"; mayLinger(image, "q") {
+		t.Error("acknowledgements linger in an ordered queue")
+	}
+}
