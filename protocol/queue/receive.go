@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/stack"
 	"balsa/internal/timers"
 )
 
@@ -171,6 +172,7 @@ func (m *Member) startPolls(links []*link, limit int, deadline time.Time) {
 		l.polling, l.pollEnd = true, now.Add(wait)
 		m.polls++
 		m.running.Go(func() {
+			stack.Grow()
 			messages, err := m.fetch(m.ctx, l, part, wait)
 			m.deliver(answer{l, messages, err})
 		})

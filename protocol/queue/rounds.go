@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"balsa/internal/stack"
 )
 
 // rounds lets concurrent calls share requests. While a round of calls is on its way, later calls
@@ -81,6 +83,7 @@ func (r *rounds[K, C]) start(key K, run runRound[K, C]) {
 		c.round, calls[i] = callers, c.call
 	}
 	go func() {
+		stack.Grow()
 		defer cancel()
 		late := time.AfterFunc(roundTime, func() { r.next(key, run) })
 		run(ctx, key, calls)

@@ -96,7 +96,7 @@ var narrow = map[string][]string{
 	},
 	"protocol/queue": {
 		"internal/human", "internal/keylimit", "internal/priority", "internal/rules/kafkaerr",
-		"internal/rules/queueing", "internal/rules/schedule", "internal/timers",
+		"internal/rules/queueing", "internal/rules/schedule", "internal/stack", "internal/timers",
 		"log/batch", "protocol", "server/share",
 	},
 	// It reads the table of the handlers, but calls them only through an interface.
