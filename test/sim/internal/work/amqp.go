@@ -85,7 +85,9 @@ func (w *amqpWork) Start() {
 	}
 	start(2, "publisher", w.publish)
 	start(2, "consumer", w.consume)
-	start(1, "holder", w.hold)
+	if !w.Has(plan.SingleActive) { // as the active consumer, it would stop the others
+		start(1, "holder", w.hold)
+	}
 	if w.Has(plan.Temporary) {
 		start(2, "subscriber", w.subscribe)
 	}

@@ -136,7 +136,7 @@ func (w *amqpWork) consume(conn *amqpConn) {
 
 // process gets and decides messages for a while.
 func (c *consumer) process() {
-	transacted, gets := rand.IntN(3) == 0, rand.IntN(6) == 0
+	transacted, gets := rand.IntN(3) == 0, rand.IntN(6) == 0 && !c.work.Has(plan.SingleActive)
 	if transacted {
 		c.call(&amqp.TxSelect{})
 	}
@@ -160,13 +160,7 @@ func (c *consumer) process() {
 // hold is a session that keeps two messages for longer than a lock lasts.
 func (w *amqpWork) hold(conn *amqpConn) {
 	c := w.newConsumer(conn)
-	if w.Has(plan.SingleActive) { // as the active consumer, it would stop the others
-		for len(c.held) < 2 && c.goesOn() {
-			c.call(&amqp.BasicGet{Queue: w.jobs})
-		}
-	} else {
-		c.call(&amqp.BasicQos{Count: 2}, &amqp.BasicConsume{Queue: w.jobs})
-	}
+	c.call(&amqp.BasicQos{Count: 2}, &amqp.BasicConsume{Queue: w.jobs})
 	for (len(c.held) == 0 || w.History.Now() < c.held[0].End+longHold) && c.goesOn() {
 		c.poll()
 	}
