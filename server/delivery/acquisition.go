@@ -141,6 +141,7 @@ func (a *acquisition) decide() (step, error) {
 		if a.censusSteps++; a.censusSteps < maxCensusSteps {
 			return step{state: deciding}, nil
 		}
+		s.awaitsCensus = true
 		return step{state: finished}, nil
 	case s.leader.Counts().Acquired >= int64(s.policy.MaxLocks):
 		return step{state: finished}, e.reportLimit(s, a.args.OverLimit)

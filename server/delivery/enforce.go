@@ -47,7 +47,7 @@ func (e *Engine) enforce(s *sharePartition) {
 		return
 	}
 	e.flagTTLs(s)
-	now, wasBehind, before := s.now, c.behind, c.decisions
+	now, before := s.now, c.decisions
 	more, err := e.readCensus(s, now)
 	if err != nil { // a fetch of these records reports it
 		c.readAt = now + censusRetryMs
@@ -58,7 +58,8 @@ func (e *Engine) enforce(s *sharePartition) {
 		c.behind = len(excess) >= share.MaxChangeRuns
 	}
 	e.setTimer(s)
-	if (wasBehind || c.decisions != before) && !c.behind && !s.refused() {
+	if (s.awaitsCensus || c.decisions != before) && !c.behind && !s.refused() {
+		s.awaitsCensus = false
 		e.wakeNextFetch(s)
 	}
 }

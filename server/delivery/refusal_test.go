@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,4 +73,24 @@ func TestRefusedDelayEndsTheBackground(t *testing.T) {
 			t.Errorf("when the log takes proposals again: %+v", f.engine.Depths())
 		}
 	})
+}
+
+// Each refused delivery replaces the census, and the next fetch brings the new one up to date.
+func TestRefusedDeliveryBehindACensusWakesNoFetch(t *testing.T) {
+	rules := noRules()
+	rules.MaxMessages = 10
+	f := newRuledFixture(t, rules)
+	for range 2 { // a step for each
+		f.write(nil, message("", strings.Repeat("x", maxReadBytes)))
+	}
+	f.failOver()
+	w := f.wait("m1")
+	f.engine.Log = &refusingLog{fakeLog: f.log}
+	for range 3 {
+		woken(w)
+		_, _ = f.engine.Acquire(args("m1", 1)) // it is refused
+	}
+	if woken(w) != 0 {
+		t.Error("the fetch has woken itself")
+	}
 }

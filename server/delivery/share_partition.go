@@ -44,10 +44,13 @@ type sharePartition struct {
 	snapshot Proposal           // the last opSnapshot; nil: none
 	errors   workerErrors
 
-	census    *census // nil while no record can expire and the queue has no limit of length
-	idleUntil int64   // until then a member counts as idle, in ms since 1970: see queueing.Grace
-	knowsTTLs bool    // Engine.ttls covers the records for which ttlsAhead was set
-	searched  bool    // a count has looked for records with a time to live
+	census *census // nil while no record can expire and the queue has no limit of length
+	// awaitsCensus says that a fetch has got nothing because the census was behind. Only then does its
+	// progress wake a fetch: one that woke itself would spin while proposals are refused.
+	awaitsCensus bool
+	idleUntil    int64 // until then a member counts as idle, in ms since 1970: see queueing.Grace
+	knowsTTLs    bool  // Engine.ttls covers the records for which ttlsAhead was set
+	searched     bool  // a count has looked for records with a time to live
 
 	memory  *bounds.Account // of index; nil before the first countIndex
 	counted int             // the amount of memory
