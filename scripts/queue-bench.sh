@@ -11,7 +11,7 @@ rabbitmq=$PWD/.bin/rabbitmq-$version
 if [[ $* != *-systems* || $* == *rabbitmq* ]]; then
   [ -x "$rabbitmq/bin/rabbitmq-server" ] || micromamba create -qy -p "$rabbitmq" -c conda-forge "rabbitmq-server=$version"
 fi
-export RABBITMQ_SBIN=$rabbitmq/lib/rabbitmq/sbin PATH=$rabbitmq/lib/erlang/bin:$PATH
+export RABBITMQ_VERSION=$version RABBITMQ_SBIN=$rabbitmq/lib/rabbitmq/sbin PATH=$rabbitmq/lib/erlang/bin:$PATH
 make build
 BALSA_BINARY=$PWD/bin/balsa
 export BALSA_BINARY

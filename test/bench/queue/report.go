@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"balsa/test/bench/measure"
 )
@@ -90,5 +89,5 @@ func machine() string {
 
 func machineAndRabbitMQ() string {
 	return fmt.Sprintf("%s; RabbitMQ %s", measure.Machine(),
-		measure.Output(filepath.Join(os.Getenv("RABBITMQ_SBIN"), "rabbitmqctl"), "version"))
+		os.Getenv("RABBITMQ_VERSION"))
 }
