@@ -102,7 +102,7 @@ func TestLongErrorStaysText(t *testing.T) {
 	}
 }
 
-// Whatever decodes must encode to bytes that decode to the same.
+// Each decoded value must stay the same when it is encoded and decoded again.
 func FuzzFrames(f *testing.F) {
 	f.Add(sampleFrames([]byte("body")))
 	for _, row := range methodsByID {

@@ -64,7 +64,7 @@ type Exchange struct {
 
 	Type     string    `json:"type"`
 	ACLTopic string    `json:"acl_topic"` // the name by which ACLs refer to it
-	Bindings []Binding `json:"bindings"`  // those that have it as their source
+	Bindings []Binding `json:"bindings"`  // from this exchange
 }
 
 // Binding describes a binding.

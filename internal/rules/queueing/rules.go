@@ -30,5 +30,5 @@ func (r Rules) Exceeded(messages, bytes int64) bool {
 // Refusal names a record that a queue has no room for.
 type Refusal struct {
 	Index  int32    // in its batch
-	Groups []string // those that are full
+	Groups []string // the full groups
 }

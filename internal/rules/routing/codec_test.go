@@ -75,7 +75,7 @@ func FuzzOperations(f *testing.F) {
 	})
 }
 
-// A consumer must get the properties that were published, whatever they are.
+// All published properties must reach the consumer unchanged.
 func FuzzRecord(f *testing.F) {
 	var p amqp.Properties
 	p.Set(amqp.SentAt, "17")

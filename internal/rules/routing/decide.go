@@ -9,7 +9,7 @@ import (
 	"balsa/internal/wire"
 )
 
-// Verb says what an Operation does with its entry. The numbers are sent to other brokers.
+// Verb is the action of an Operation on its entry. The numbers are sent to other brokers.
 type Verb uint8
 
 // The verbs. Each may be repeated without harm.
@@ -38,7 +38,7 @@ type Operation struct {
 	Connection Holder // that asks; it matters for exclusive queues
 }
 
-// TopicKind says whether a topic exists, and what it is.
+// TopicKind says whether a topic is missing, a queue or a stream.
 type TopicKind uint8
 
 // The kinds of topics.
