@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// closeTimeout is how long a client has to answer connection.close.
+	// closeTimeout is how long a client has to answer connection.close, or to leave after close-ok.
 	closeTimeout = time.Second
 	// finishTimeout bounds how long a closing connection waits for room on a full disk, and for its
 	// client to read.
@@ -79,7 +79,17 @@ func (c *conn) serve() {
 		c.reply(0, &amqp.ConnectionCloseOK{})
 	}
 	c.finishOutput()
+	if asked {
+		c.awaitEOF()
+	}
 	_ = c.socket.Conn.Close() // ends TLS in order; the socket may be cut already
+}
+
+// awaitEOF lets the client close the socket first, as RabbitMQ does. Clients take an EOF right behind
+// close-ok for a lost connection, and some would reconnect.
+func (c *conn) awaitEOF() {
+	_ = c.socket.Conn.SetReadDeadline(time.Now().Add(closeTimeout)) // the read fails, too
+	c.discardInput()
 }
 
 // readLoop handles frames until the connection ends. It returns true if the client waits for

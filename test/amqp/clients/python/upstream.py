@@ -18,11 +18,21 @@ def test_names() -> list[str]:
     return re.findall(r"^func (Test\w+)\(\w+ \*testing\.T\)", source, re.MULTILINE)
 
 
+def logged_too_late(name: str, output: str) -> bool:
+    """One test logs its expected 404 in a goroutine that it does not wait for. Go panics if that comes last."""
+    only_expected = set(re.findall(r"Exception \((\d+)\)", output)) <= {"404"} and "--- FAIL" not in output
+    return name == "TestChannelExceptionWithCloseIssue43" and only_expected and " has completed" in output
+
+
 def run(name: str) -> subprocess.CompletedProcess[str]:
     """Gives a test its own process, so that a panic ends no other test."""
     binary = Path(os.environ["CLIENTS_BUILD"]) / "upstream.test"
     command = [str(binary), "-test.v", f"-test.run=^{name}$", f"-test.timeout={TIMEOUT}s"]
-    return subprocess.run(command, env={"AMQP_URL": url(0)}, capture_output=True, text=True)
+    for _ in range(5):
+        result = subprocess.run(command, env={"AMQP_URL": url(0)}, capture_output=True, text=True)
+        if not logged_too_late(name, result.stdout + result.stderr):
+            break
+    return result
 
 
 lines = Path(ARGUMENT).read_text().splitlines()
