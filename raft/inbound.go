@@ -14,7 +14,6 @@ import (
 	hraft "github.com/hashicorp/raft"
 	"golang.org/x/sync/semaphore"
 
-	"balsa/internal/stack"
 	"balsa/internal/wire"
 )
 
@@ -358,7 +357,6 @@ func (in *inbound) call(ctx context.Context, f frame) {
 		in.respond(f, nil, frameErr(wire.ErrTruncated))
 		return
 	}
-	stack.Grow()
 	service, payload := f.body[0], f.body[1:]
 	answer, err := in.host.answer(ctx, in.caller.from, service, payload)
 	in.respond(f, answer, err)

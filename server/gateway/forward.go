@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/stack"
 	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/raft"
@@ -62,6 +63,7 @@ func (g *Gateway) serve(ctx context.Context, _ raft.NodeID, r request) (response
 	if !g.config.Trusted {
 		return response{}, ErrUntrusted
 	}
+	stack.Grow()
 	if r.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(r.timeout)*time.Millisecond)

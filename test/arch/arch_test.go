@@ -102,7 +102,7 @@ var narrow = map[string][]string{
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {
 		"raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts",
-		"server/peer", "internal/timers", "internal/wire",
+		"server/peer", "internal/stack", "internal/timers", "internal/wire",
 	},
 }
 
