@@ -178,7 +178,7 @@ func (c *consumer) deliver(messages []queue.Message) (rest []queue.Message, star
 	ch, conn := c.channel, c.channel.conn
 	image := conn.server.Machine.Image()
 	if c.version != image.Version {
-		c.version, c.lingers = image.Version, mayLinger(image, c.entry.Queue.Topic())
+		c.version, c.lingers = image.Version, mayLinger(conn.server.Resolver, image, c.entry.Queue.Topic())
 	}
 	topology := image.Routing
 	quorum := topology.Queue(c.entry.Queue.Topic()).Quorum()

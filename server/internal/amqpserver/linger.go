@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
 )
@@ -14,15 +15,16 @@ import (
 // and a commit for each one would delay the messages that are published meanwhile.
 const ackLinger = 20 * time.Millisecond
 
-// mayLinger says whether no delivery waits for an acknowledgement. That is certain while the queue's
-// group has only the configs of its declaration: others can bring an order or limits by key.
-func mayLinger(image *cluster.Image, topic string) bool {
+// mayLinger says whether no delivery waits for an acknowledgement. Configs beyond those of the
+// queue's declaration can make it wait, for an order or a limit. So can a low limit of the broker.
+func mayLinger(resolver *cluster.Resolver, image *cluster.Image, topic string) bool {
 	q := image.Routing.Queue(topic)
 	if q == nil {
 		return false
 	}
 	_, declared := q.Configs()
-	return maps.Equal(declared, image.GroupConfigs[topic])
+	return maps.Equal(declared, image.GroupConfigs[topic]) &&
+		resolver.ShareConfig(image, topic, true).MaxLocks >= queueing.QueueMaxInFlight
 }
 
 // queueSettlements starts to send settlements. The caller holds conn.mu.

@@ -7,7 +7,9 @@ import (
 
 	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
+	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/config"
 )
 
 func TestOnlyAcknowledgementsLinger(t *testing.T) {
@@ -39,14 +41,20 @@ func TestOnlyAcknowledgementsLinger(t *testing.T) {
 	})
 }
 
-func TestNothingLingersInAnOrderedQueue(t *testing.T) {
+func TestNothingLingersIfDeliveriesWouldWait(t *testing.T) {
 	image, q := cluster.NewImage(), &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}}
 	image.Routing = image.Routing.Apply(routing.Change{Entry: q})
+	resolver := cluster.NewResolver(new(config.Default()))
 	_, configs := q.Configs()
-	if image.GroupConfigs = map[string]map[string]string{"q": configs}; !mayLinger(image, "q") {
+	if image.GroupConfigs = map[string]map[string]string{"q": configs}; !mayLinger(resolver, image, "q") {
 		t.Error("nothing lingers in a plain queue")
 	}
-	if configs["share.ordering"] = "key"; mayLinger(image, "q") {
+	image.BrokerConfigs[raft.NoNode] = map[string]string{"group.share.partition.max.record.locks": "100"}
+	if mayLinger(resolver, image, "q") {
+		t.Error("acknowledgements linger although the broker allows few locks")
+	}
+	clear(image.BrokerConfigs)
+	if configs["share.ordering"] = "key"; mayLinger(resolver, image, "q") {
 		t.Error("acknowledgements linger in an ordered queue")
 	}
 }
