@@ -26,7 +26,11 @@ var (
 
 func TestSituations(t *testing.T) {
 	t.Parallel()
-	forEach(t, load(t), broker(amqpscript.Balsa, func() []string { return startBalsa(t) }).Play)
+	b := broker(amqpscript.Balsa, func() []string {
+		_, listeners := startBalsa(t)
+		return listeners
+	})
+	forEach(t, load(t), b.Play)
 }
 
 // broker returns the brokers of -addr, or else starts them.
@@ -38,8 +42,8 @@ func broker(name string, start func() []string) amqpscript.Broker {
 	return b
 }
 
-// startBalsa starts three nodes, and returns their addresses for AMQP.
-func startBalsa(t *testing.T) (listeners []string) {
+// startBalsa starts three nodes, and returns them with their addresses for AMQP.
+func startBalsa(t *testing.T) (_ *harness.Cluster, listeners []string) {
 	binary, err := harness.Build(t.TempDir())
 	must(t, err)
 	cluster, err := harness.New(harness.Options{Binary: binary, Dir: t.TempDir(), Nodes: 3})
@@ -61,7 +65,7 @@ func startBalsa(t *testing.T) (listeners []string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	must(t, cluster.Start(ctx))
-	return listeners
+	return cluster, listeners
 }
 
 type transcript struct {

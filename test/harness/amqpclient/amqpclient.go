@@ -17,6 +17,8 @@ import (
 const (
 	// FrameMax is the size of the largest frame.
 	FrameMax = 128 << 10
+	// channelMax is the number of channels that balsa and RabbitMQ propose.
+	channelMax = 2047
 	// timeout limits each read and write. No test measures time with it.
 	timeout = time.Minute
 )
@@ -109,7 +111,8 @@ func Dial(t testing.TB, o Options) (*Conn, error) {
 		Properties: amqp.Table{}.With("capabilities", amqp.Table{}.With("connection.blocked", true)),
 		Mechanism:  cmp.Or(o.Mechanism, "PLAIN"), Response: "\x00" + o.User + "\x00" + o.Password,
 	}
-	tune := amqp.AppendMethod(nil, 0, &amqp.ConnectionTuneOK{Tuning: amqp.Tuning{Heartbeat: o.Heartbeat}})
+	tuning := amqp.Tuning{ChannelMax: channelMax, FrameMax: FrameMax, Heartbeat: o.Heartbeat}
+	tune := amqp.AppendMethod(nil, 0, &amqp.ConnectionTuneOK{Tuning: tuning})
 	for _, step := range [][]byte{
 		[]byte(amqp.ProtocolHeader), amqp.AppendMethod(nil, 0, login),
 		amqp.AppendMethod(tune, 0, &amqp.ConnectionOpen{VHost: o.VHost}),

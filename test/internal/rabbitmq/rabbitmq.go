@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -16,11 +17,31 @@ import (
 	"balsa/test/internal/amqpscript"
 )
 
-const startTimeout = 3 * time.Minute
+const (
+	startTimeout = 3 * time.Minute
+	onLoopback   = "-kernel inet_dist_use_interface {127,0,0,1}"
+)
 
-// Start returns the host:port of a new RabbitMQ, which ends with the test. The user is guest, with
-// the password guest.
-func Start(t testing.TB) string {
+// Node is a running RabbitMQ. Its user is guest, with the password guest.
+type Node struct {
+	Address string // host:port
+
+	scripts string
+	env     []string
+}
+
+// Control runs rabbitmqctl.
+func (n Node) Control(t testing.TB, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), filepath.Join(n.scripts, "rabbitmqctl"), args...)
+	cmd.Env = n.env
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("rabbitmqctl %v: %v\n%s", args, err, out)
+	}
+}
+
+// Start starts a Node, which ends with the test.
+func Start(t testing.TB) Node {
 	t.Helper()
 	prefix := os.Getenv("RABBITMQ")
 	if prefix == "" {
@@ -39,34 +60,36 @@ func Start(t testing.TB) string {
 		Argv: []string{filepath.Join(erlang, "epmd"), "-port", fmt.Sprint(ports[0]), "-address", "127.0.0.1"},
 		Log:  filepath.Join(dir, "epmd.log"),
 	})
+	env := []string{
+		"HOME=" + dir,
+		"LANG=C.UTF-8",
+		"PATH=" + erlang + string(os.PathListSeparator) + os.Getenv("PATH"),
+		"ERL_CRASH_DUMP_SECONDS=0",
+		"ERL_EPMD_ADDRESS=127.0.0.1",
+		fmt.Sprint("ERL_EPMD_PORT=", ports[0]),
+		fmt.Sprint("RABBITMQ_NODE_PORT=", ports[1]),
+		fmt.Sprint("RABBITMQ_DIST_PORT=", ports[2]),
+		"RABBITMQ_NODENAME=rabbit@localhost",
+		"RABBITMQ_NODE_IP_ADDRESS=127.0.0.1",
+		"RABBITMQ_MNESIA_BASE=" + filepath.Join(dir, "data"),
+		"RABBITMQ_LOG_BASE=" + filepath.Join(dir, "log"),
+		"RABBITMQ_CONFIG_FILE=" + file("rabbitmq.conf", "log.file.level = warning\n"),
+		"RABBITMQ_ENABLED_PLUGINS_FILE=" + file("enabled_plugins", "[].\n"),
+		"RABBITMQ_CONF_ENV_FILE=" + os.DevNull,
+		// Busy waiting takes the cores from other tests.
+		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+sbwt none +sbwtdcpu none +sbwtdio none " + onLoopback,
+		"RABBITMQ_CTL_ERL_ARGS=" + onLoopback,
+		"RUNNING_UNDER_SYSTEMD=true", // the script replaces itself with the server, so Kill reaches the server
+	}
+	scripts := filepath.Join(prefix, "lib", "rabbitmq", "sbin")
 	address := serve(t, ports[1], &harness.Process{
 		Name: "RabbitMQ",
-		Argv: []string{filepath.Join(prefix, "lib", "rabbitmq", "sbin", "rabbitmq-server")},
+		Argv: []string{filepath.Join(scripts, "rabbitmq-server")},
 		Log:  filepath.Join(dir, "rabbitmq.log"),
-		Env: []string{
-			"HOME=" + dir,
-			"LANG=C.UTF-8",
-			"PATH=" + erlang + string(os.PathListSeparator) + os.Getenv("PATH"),
-			"ERL_CRASH_DUMP_SECONDS=0",
-			"ERL_EPMD_ADDRESS=127.0.0.1",
-			fmt.Sprint("ERL_EPMD_PORT=", ports[0]),
-			fmt.Sprint("RABBITMQ_NODE_PORT=", ports[1]),
-			fmt.Sprint("RABBITMQ_DIST_PORT=", ports[2]),
-			"RABBITMQ_NODENAME=rabbit@localhost",
-			"RABBITMQ_NODE_IP_ADDRESS=127.0.0.1",
-			"RABBITMQ_MNESIA_BASE=" + filepath.Join(dir, "data"),
-			"RABBITMQ_LOG_BASE=" + filepath.Join(dir, "log"),
-			"RABBITMQ_CONFIG_FILE=" + file("rabbitmq.conf", "log.file.level = warning\n"),
-			"RABBITMQ_ENABLED_PLUGINS_FILE=" + file("enabled_plugins", "[].\n"),
-			"RABBITMQ_CONF_ENV_FILE=" + os.DevNull,
-			// Busy waiting takes the cores from other tests.
-			"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+sbwt none +sbwtdcpu none +sbwtdio none " +
-				"-kernel inet_dist_use_interface {127,0,0,1}",
-			"RUNNING_UNDER_SYSTEMD=true", // the script replaces itself with the server, so Kill reaches the server
-		},
+		Env:  env,
 	})
 	awaitRunning(t, address)
-	return address
+	return Node{address, scripts, env}
 }
 
 const probe = `=== delete an empty queue
