@@ -82,6 +82,5 @@ func deadEnd(image *cluster.Image, entry routing.Entry, to routing.Name) string 
 // isExclusive says whether a topic is an exclusive queue. It ends with its node, so its partition
 // does not count for the cluster's health.
 func isExclusive(image *cluster.Image, t *cluster.Topic) bool {
-	q := image.Routing.Queue(t.Name)
-	return q != nil && q.Exclusive != routing.Holder{}
+	return image.Routing.Queue(t.Name).IsExclusive()
 }

@@ -61,6 +61,10 @@ func (d *Decider) reassign(img *Image, name string, number int32, replicas []int
 		if f != nil {
 			return nil, f
 		}
+		if img.Routing.Queue(name).IsExclusive() && !slices.Equal(asked.Replicas, original) {
+			return nil, failf(kerr.InvalidReplicaAssignment,
+				"%s is an exclusive queue, which stays on the node of its connection.", name)
+		}
 		if !mayResize && len(replicas) != len(original) {
 			return nil, failf(kerr.InvalidReplicationFactor, "The replication factor is changed from %d to %d", len(original), len(replicas))
 		}

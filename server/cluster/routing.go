@@ -121,7 +121,7 @@ func (d *Decider) configureQueue(c *creation, q *routing.Queue) (records []Recor
 // connection, so it has one replica, on that node.
 func (d *Decider) createQueue(c *creation, q *routing.Queue, configs map[string]string) ([]Record, *failure) {
 	asked := kmsg.CreateTopicsRequestTopic{Topic: q.Name.Topic(), NumPartitions: 1, ReplicationFactor: -1}
-	if q.Exclusive != (routing.Holder{}) {
+	if q.IsExclusive() {
 		asked.NumPartitions = -1
 		asked.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{
 			{Replicas: []int32{q.Exclusive.Process.Node}},

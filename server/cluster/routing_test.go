@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
@@ -72,5 +73,20 @@ func TestRoutingStaysConsistent(t *testing.T) {
 	}
 	if len(seen) != 4 || img.Feature(FeatureQueue) != RoutingLevel {
 		t.Errorf("saw %v, with queue.version %d", seen, img.Feature(FeatureQueue))
+	}
+}
+
+func TestExclusiveQueueCannotBeReassigned(t *testing.T) {
+	w := newWorld(t, 2)
+	w.tryCreate(byHand("q", []int32{1}))
+	q := &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}, Exclusive: routing.Holder{Number: 1}}
+	w.image = w.image.Apply(w.image.Version+1, routingRecords([]routing.Change{{Entry: q}}))
+	for _, to := range [][]int32{{2}, {1, 2}} {
+		if code, text := w.reassign(reassignment("q", 0, to...)); code != kerr.InvalidReplicaAssignment.Code {
+			t.Errorf("to %v: got code %d, %q", to, code, text)
+		}
+	}
+	if code, text := w.reassign(reassignment("q", 0, 1)); code != 0 {
+		t.Errorf("a plan that moves nothing is refused: %s", text)
 	}
 }

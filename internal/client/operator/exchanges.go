@@ -178,7 +178,7 @@ func (t Topology) describeQueue(topic string) *QueueRouting {
 	}
 	q := t.Queue(topic)
 	if q != nil {
-		set := flags(map[string]bool{"durable": q.Durable, "auto-delete": q.AutoDelete, "exclusive": isExclusive(q)})
+		set := flags(map[string]bool{"durable": q.Durable, "auto-delete": q.AutoDelete, "exclusive": q.IsExclusive()})
 		r.Declaration = &Declaration{q.Name.VHost, q.Name.Name, set, q.Arguments, q.Policy}
 	} else if len(r.Bindings)+len(r.Consumers) == 0 {
 		return nil

@@ -11,14 +11,12 @@ import (
 	"balsa/internal/rules/routing"
 )
 
-func isExclusive(q *routing.Queue) bool { return q != nil && q.Exclusive != routing.Holder{} }
-
 // ExclusiveQueues returns the topics of the exclusive queues; none after an error.
 func (c *Cluster) ExclusiveQueues(ctx context.Context) map[string]bool {
 	topology, _ := routing.Describe(ctx, c.Client.Request)
 	topics := map[string]bool{}
 	for q := range topology.Queues() {
-		if isExclusive(q) {
+		if q.IsExclusive() {
 			topics[q.Name.Topic()] = true
 		}
 	}
@@ -41,7 +39,7 @@ func dropExclusive(ctx context.Context, broker kmsg.Requestor, metadata *kmsg.Me
 		return fmt.Errorf("look for exclusive queues: %w", err)
 	}
 	metadata.Topics = slices.DeleteFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool {
-		return isExclusive(topology.Queue(text(t.Topic)))
+		return topology.Queue(text(t.Topic)).IsExclusive()
 	})
 	if !slices.ContainsFunc(metadata.Topics, single) {
 		return nil

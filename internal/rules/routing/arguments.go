@@ -141,7 +141,7 @@ func (q *Queue) check() *amqp.Error {
 	case !q.Quorum():
 	case q.AutoDelete:
 		return failed("invalid property 'auto-delete' for %s", subject)
-	case q.Exclusive != Holder{}:
+	case q.IsExclusive():
 		return failed("invalid property 'exclusive-owner' for %s", subject)
 	case !q.Durable:
 		return failed("invalid property 'non-durable' for %s", subject)
@@ -195,6 +195,9 @@ func (q *Queue) kind() string {
 	kind, _ := amqp.Lookup[string](q.Arguments, ArgQueueType)
 	return cmp.Or(kind, classic)
 }
+
+// IsExclusive says whether the queue belongs to one connection. q may be nil.
+func (q *Queue) IsExclusive() bool { return q != nil && q.Exclusive != Holder{} }
 
 // Quorum says whether the queue was declared as a quorum queue. q may be nil.
 func (q *Queue) Quorum() bool { return q != nil && q.kind() == quorum }

@@ -105,7 +105,7 @@ func (s State) Reach(queue Name, connection Holder) *amqp.Error {
 	if s.Kind(topic) == NoTopic {
 		return NoQueue(queue)
 	}
-	if q := s.Queue(topic); q != nil && q.Exclusive != (Holder{}) && q.Exclusive != connection {
+	if q := s.Queue(topic); q.IsExclusive() && q.Exclusive != connection {
 		return locked(queue)
 	}
 	return nil
@@ -227,7 +227,7 @@ func (p *planner) queue(q *Queue) *amqp.Error {
 	case Use:
 		p.use(current)
 	case Expire:
-		unused := q.Exclusive != Holder{} || !p.InUse(topic)
+		unused := q.IsExclusive() || !p.InUse(topic)
 		if current != nil && current.Used == q.Used && current.Exclusive == q.Exclusive && unused {
 			p.removeQueue(topic)
 		}

@@ -75,7 +75,7 @@ func (e *Entries) Fields(f *wire.Fields) {
 func (op Operation) ForBrokers() bool {
 	q, isQueue := op.Entry.(*Queue)
 	_, isConsumer := op.Entry.(*Consumer)
-	return op.Verb >= Use || isConsumer || op.Connection != Holder{} || isQueue && q.Exclusive != Holder{}
+	return op.Verb >= Use || isConsumer || op.Connection != Holder{} || isQueue && q.IsExclusive()
 }
 
 // OperationsIn returns the operations of a request; none if they are malformed.

@@ -59,7 +59,7 @@ func (s *Server) spareDeadLetters(image *cluster.Image, ops []routing.Operation)
 	asking.SetLimit(maxAsked)
 	for i, op := range ops {
 		q, _ := op.Entry.(*routing.Queue)
-		if _, _, routes := q.DeadLetterExchange(); !routes || q.Exclusive != (routing.Holder{}) {
+		if _, _, routes := q.DeadLetterExchange(); !routes || q.IsExclusive() {
 			continue
 		}
 		asking.Go(func() error {

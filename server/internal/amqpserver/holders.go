@@ -50,7 +50,7 @@ func (c *conn) awaitExchangeSweep(name routing.Name) {
 func (s *Server) abandoned(topic string) bool {
 	topology := s.Machine.Image().Routing
 	q := topology.Queue(topic)
-	if q != nil && q.Exclusive != (routing.Holder{}) {
+	if q.IsExclusive() {
 		return !s.exists(q.Exclusive)
 	}
 	for other := range topology.ConsumersOf(topic) {

@@ -20,9 +20,10 @@ const (
 // removal may have failed. The controller also looks after those of dead processes, and x-expires.
 // A new controller starts all times anew, which removes nothing early.
 type sweeper struct {
-	own   routing.Process
-	holds func(routing.Holder) bool // says whether a holder of this process exists
-	alive func(raft.NodeID) bool
+	own       routing.Process
+	holds     func(routing.Holder) bool // says whether a holder of this process exists
+	alive     func(raft.NodeID) bool
+	hasLeader func(raft.GroupID) bool
 
 	silent     stopwatch[routing.Process]
 	unused     stopwatch[*routing.Queue] // each use replaces the entry
@@ -46,8 +47,12 @@ func (w *stopwatch[K]) elapsed(key K, now time.Time) time.Duration {
 func (s *Server) sweep(w *sweeper) {
 	l, _ := s.Machine.WatchLeadership()
 	controls := l.Ready && l.Leader == raft.NodeID(s.Process.Node)
-	s.closeStranded(w, time.Now())
 	image := s.Machine.Image()
+	for _, q := range w.stranded(image, time.Now()) {
+		if c := s.connOf(q.Exclusive); c != nil {
+			c.fail(amqp.Errorf(amqp.ConnectionForced, "the only replica of %s is unavailable", q.Name.AsQueue()), 0)
+		}
+	}
 	s.cleanUp(s.spareDeadLetters(image, w.due(image, controls, time.Now())))
 	s.uses.Range(func(topic, next any) bool {
 		if time.Now().After(next.(time.Time)) {
@@ -57,23 +62,20 @@ func (s *Server) sweep(w *sweeper) {
 	})
 }
 
-// closeStranded closes the connections whose exclusive queue has lacked a leader for lockTime. A
-// reassignment can move its only replica to another node, which may never come back.
-func (s *Server) closeStranded(w *sweeper, now time.Time) {
+// stranded returns this node's exclusive queues whose only replica has not led for lockTime, as after
+// a disk error. Their clients get a new queue when they reconnect.
+func (w *sweeper) stranded(image *cluster.Image, now time.Time) (queues []*routing.Queue) {
 	w.leaderless.beginSweep()
-	image := s.Machine.Image()
 	for q := range image.Routing.Queues() {
-		if q.Exclusive.Process != s.Process {
+		if q.Exclusive.Process != w.own {
 			continue
 		}
-		t := image.TopicsByName[q.Name.Topic()]
-		if t == nil || s.HasLeader(raft.GroupID{Topic: t.ID}) || w.leaderless.elapsed(t.ID, now) < lockTime {
-			continue
-		}
-		if c := s.connOf(q.Exclusive); c != nil {
-			c.fail(amqp.Errorf(amqp.ConnectionForced, "the only replica of %s is unavailable", q.Name.AsQueue()), 0)
+		id := image.TopicsByName[q.Name.Topic()].ID // a declaration comes and goes with its topic
+		if !w.hasLeader(raft.GroupID{Topic: id}) && w.leaderless.elapsed(id, now) >= lockTime {
+			queues = append(queues, q)
 		}
 	}
+	return queues
 }
 
 // hasEnded says whether a process has a successor, or its node has left the cluster.
@@ -99,7 +101,7 @@ func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops [
 	}
 	t := image.Routing
 	for q := range t.Queues() {
-		if q.Exclusive != (routing.Holder{}) && gone(q.Exclusive, false) ||
+		if q.IsExclusive() && gone(q.Exclusive, false) ||
 			controls && q.Expires() > 0 && !t.InUse(q.Name.Topic()) && w.unused.elapsed(q, now) >= lifetime(q) {
 			ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q})
 		}

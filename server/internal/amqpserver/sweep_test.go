@@ -60,6 +60,22 @@ func TestSweep(t *testing.T) {
 	}
 }
 
+func TestExclusiveQueueWithoutLeaderIsStranded(t *testing.T) {
+	image, leads := cluster.NewImage(), false
+	w := sweeper{own: routing.Process{Node: 1}, hasLeader: func(raft.GroupID) bool { return leads }}
+	q := &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}, Exclusive: routing.Holder{Process: w.own}}
+	image.Routing, image.TopicsByName["q"] = image.Routing.Apply(routing.Change{Entry: q}), &cluster.Topic{}
+	for i, step := range []struct {
+		leads bool
+		want  int
+	}{{false, 0}, {true, 0}, {false, 0}, {false, 1}} {
+		leads = step.leads
+		if got := w.stranded(image, time.Unix(0, int64(i)*int64(lockTime))); len(got) != step.want {
+			t.Errorf("sweep %d finds %d queues, want %d", i, len(got), step.want)
+		}
+	}
+}
+
 func TestStopwatchRestarts(t *testing.T) {
 	var w stopwatch[string]
 	for second, want := range []time.Duration{0, time.Second, -1, 0} { // -1: the node answers

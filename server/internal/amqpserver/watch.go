@@ -32,7 +32,7 @@ func (s *Server) Run(ctx context.Context) {
 	p := presence{checked: time.Now()}
 	running.Go(func() { timers.Every(ctx, contactInterval, func() { s.checkContact(ctx, &p) }) })
 	running.Go(func() {
-		sweeper := sweeper{alive: s.Alive, own: s.Process, holds: s.holds}
+		sweeper := sweeper{alive: s.Alive, own: s.Process, holds: s.holds, hasLeader: s.HasLeader}
 		timers.Every(ctx, sweepInterval, func() { s.sweep(&sweeper) })
 	})
 	for seen, ok := (routing.Topology{}), true; ok && timers.Sleep(ctx, followPause); {

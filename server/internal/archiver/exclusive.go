@@ -5,21 +5,18 @@ import (
 	"slices"
 
 	"balsa/internal/archive/replica"
-	"balsa/internal/rules/routing"
 	"balsa/server/cluster"
 )
 
 // An exclusive queue ends with its connection, so no client could use a restored one. The workers
 // see neither its partition nor its metadata.
 
-func isExclusive(q *routing.Queue) bool { return q != nil && q.Exclusive != routing.Holder{} }
-
 // leadersWithoutExclusive is Leaders without the exclusive queues.
 func (c Config) leadersWithoutExclusive() []replica.Leader {
 	image := c.Machine.Image()
 	return slices.DeleteFunc(c.Leaders(), func(l replica.Leader) bool {
 		t := image.Topics[l.ID.Topic]
-		return t != nil && isExclusive(image.Routing.Queue(t.Name))
+		return t != nil && image.Routing.Queue(t.Name).IsExclusive()
 	})
 }
 
@@ -31,7 +28,7 @@ func withoutExclusive(image *cluster.Image) *cluster.Image {
 	var names []string
 	var deletions []cluster.Record
 	for q := range image.Routing.Queues() {
-		if t := image.TopicsByName[q.Name.Topic()]; t != nil && isExclusive(q) {
+		if t := image.TopicsByName[q.Name.Topic()]; t != nil && q.IsExclusive() {
 			names, deletions = append(names, t.Name), append(deletions, cluster.TopicDeleted{ID: t.ID})
 		}
 	}

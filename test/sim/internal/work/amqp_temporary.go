@@ -81,7 +81,7 @@ func (w *amqpWork) isLeftOver(t routing.Topology, entry routing.Entry) bool {
 	switch e := entry.(type) {
 	case *routing.Queue:
 		_, consumed := w.consumed.Load(e.Name.Name)
-		return consumed || e.Exclusive != routing.Holder{}
+		return consumed || e.IsExclusive()
 	case *routing.Binding:
 		return t.Queue(e.Target().Topic()) == nil
 	case *routing.Consumer:
