@@ -30,7 +30,7 @@ func Prepare(logger *slog.Logger) {
 	logger.Debug("memory limit", "bytes", debug.SetMemoryLimit(-1))
 }
 
-// Ballast returns memory that is never written, so it takes no physical memory. Go's garbage
+// Ballast returns memory that is never used, so it takes no physical memory. Go's garbage
 // collector runs when the heap has doubled, and counts it as live. Without it a broker with little
 // load has a heap of 3 MB and collects ten times a second, which delays every hundredth message. It
 // also counts for the memory limit, so with a low limit there is none.
@@ -39,5 +39,7 @@ func Ballast() []byte {
 	if debug.SetMemoryLimit(-1) < minLimit {
 		return nil
 	}
-	return make([]byte, size)
+	ballast := make([]byte, size)
+	releasePages(ballast) // Go writes zeros to all of it if any of its pages was used before
+	return ballast
 }
