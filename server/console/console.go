@@ -12,7 +12,6 @@ package console
 
 import (
 	"context"
-	"html/template"
 	"log/slog"
 	"net/http"
 	"time"
@@ -80,7 +79,7 @@ type Config struct {
 // Console answers browsers. Safe for concurrent use.
 type Console struct {
 	config    Config
-	templates map[string]*template.Template // by the name of the page
+	templates pageTemplates // by the name of the page
 	handler   http.Handler
 	reading   *slots // for the requests that read messages
 	waiting   *slots // for those that wait for new messages

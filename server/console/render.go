@@ -11,6 +11,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 //go:embed templates
@@ -31,8 +32,12 @@ type frame struct {
 	Banner *banner // nil on the login page
 }
 
+// pageTemplates has a function for each page that parses it at its first use. Each page has a copy
+// of the shared parts, so all of them together take 9 MB.
+type pageTemplates map[string]func() (*template.Template, error)
+
 // parseTemplates returns the templates of each page. All have the frame and the shared parts.
-func parseTemplates(readOnly bool) (map[string]*template.Template, error) {
+func parseTemplates(readOnly bool) (pageTemplates, error) {
 	mode := template.FuncMap{"writable": func() bool { return !readOnly }}
 	shared, err := template.New("").Funcs(functions()).Funcs(mode).ParseFS(templateFiles,
 		"templates/frame.html", "templates/parts.html", "templates/topic.html", "templates/activity.html",
@@ -44,15 +49,15 @@ func parseTemplates(readOnly bool) (map[string]*template.Template, error) {
 	if err != nil {
 		return nil, err
 	}
-	pages := map[string]*template.Template{}
+	pages := pageTemplates{}
 	for _, file := range files {
-		page, err := shared.Clone()
-		if err != nil {
-			return nil, err
-		}
-		if pages[strings.TrimSuffix(path.Base(file), ".html")], err = page.ParseFS(templateFiles, file); err != nil {
-			return nil, err
-		}
+		pages[strings.TrimSuffix(path.Base(file), ".html")] = sync.OnceValues(func() (*template.Template, error) {
+			page, err := shared.Clone()
+			if err != nil {
+				return nil, err
+			}
+			return page.ParseFS(templateFiles, file)
+		})
 	}
 	return pages, nil
 }
@@ -90,7 +95,11 @@ func (v *visit) answer(part, page, section, title string, data any) {
 
 func (c *Console) execute(w http.ResponseWriter, r *http.Request, status int, page, name string, data any) {
 	var out bytes.Buffer // an error must not come in the middle of a page
-	if err := c.templates[page].ExecuteTemplate(&out, name, data); err != nil {
+	t, err := c.templates[page]()
+	if err == nil {
+		err = t.ExecuteTemplate(&out, name, data)
+	}
+	if err != nil {
 		c.config.Logger.Error("cannot write a page of the console", "page", page, "err", err)
 		http.Error(w, "This page cannot be shown: the broker's log has the reason.", http.StatusInternalServerError)
 		return
