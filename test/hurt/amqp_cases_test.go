@@ -139,7 +139,7 @@ func neverRead(u *user) {
 	for range 30 {
 		u.connect().Write(bytes.Repeat(consume, 10))
 	}
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // the deliveries pile up, and no frame tells when
 }
 
 // fanOut sends one large message to many queues. Then their consumers all fetch at once.
