@@ -26,10 +26,11 @@ const spaceInterval = 2 * time.Second
 type space struct {
 	*steady
 	looked time.Duration
-	// shardless is when a coordinator shard last had no leader. Without one nothing may be freed.
-	shardless time.Duration
-	freed     map[raft.GroupID]map[batch.Offset]bool
-	written   map[entry]time.Duration // when it was first seen
+	// blocked is the last time at which nothing could be freed: a coordinator shard had no leader, or
+	// queue.version was still that of an earlier release.
+	blocked time.Duration
+	freed   map[raft.GroupID]map[batch.Offset]bool
+	written map[entry]time.Duration // when it was first seen
 }
 
 // entry identifies an internal entry, which has no time of its own.
@@ -51,8 +52,11 @@ func (s *space) look(image *cluster.Image, now time.Duration) {
 	shards := image.Topics[cluster.CoordinatorTopic]
 	for number := 0; shards != nil && number < len(shards.Partitions); number++ {
 		if _, works := s.workingLeader(shards, int32(number), now); !works {
-			s.shardless = now
+			s.blocked = now
 		}
+	}
+	if s.plan.Inherits() && image.Feature(cluster.FeatureQueue) < cluster.PauseLevel {
+		s.blocked = now
 	}
 	if now-s.looked < spaceInterval {
 		return
@@ -68,7 +72,7 @@ func (s *space) look(image *cluster.Image, now time.Duration) {
 func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 	since := now - work.FreeingTime(s.plan)
 	// A changed config may leave segments of any size.
-	judges := w.Stays() && s.shardless < since && !s.plan.Has(plan.AlterTopic)
+	judges := w.Stays() && s.blocked < since && !s.plan.Has(plan.AlterTopic)
 	var isGarbage func(*history.Event) bool
 	for number, p := range t.Partitions {
 		id := raft.GroupID{Topic: t.ID, Partition: int32(number)}
