@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -140,6 +141,7 @@ type burst struct {
 	kafka   *kgo.Client
 	results chan error
 	sent    int
+	aborted atomic.Bool
 }
 
 func (c *Client) newBurst(kafka *kgo.Client) *burst {
@@ -150,7 +152,19 @@ func (c *Client) newBurst(kafka *kgo.Client) *burst {
 func (b *burst) send(r *kgo.Record, e history.Event) {
 	call := b.client.begin(e)
 	b.sent++
-	b.kafka.Produce(b.client.Ctx, r, func(r *kgo.Record, err error) { b.results <- call.stored(r.Partition, r.Offset, err) })
+	b.kafka.Produce(b.client.Ctx, r, func(r *kgo.Record, err error) {
+		// If franz-go is looking for a leader, it fails aborted records with that error.
+		if b.aborted.Load() && (errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition)) {
+			err = kgo.ErrAborting
+		}
+		b.results <- call.stored(r.Partition, r.Offset, err)
+	})
+}
+
+// abort gives up the records that are not sent yet.
+func (b *burst) abort() error {
+	b.aborted.Store(true)
+	return b.kafka.AbortBufferedRecords(b.client.Ctx)
 }
 
 // wait returns the errors of the records.

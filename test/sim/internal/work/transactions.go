@@ -57,7 +57,7 @@ func (c *Client) transaction(kafka *kgo.Client) error {
 	var err error
 	if impatient { // the application gives up before its records are sent
 		c.sleep(rand.N(4 * c.Plan.Settings.Latency))
-		err = kafka.AbortBufferedRecords(c.Ctx)
+		err = b.abort()
 	} else {
 		err = b.wait()
 	}
