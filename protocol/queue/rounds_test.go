@@ -312,6 +312,32 @@ func TestSendToAFullDisk(t *testing.T) {
 	})
 }
 
+// The first attempt is stored, although it gets a storage error.
+func TestSendBlockingStoresOnce(t *testing.T) {
+	testRounds(t, func(t *testing.T, c *fakeCluster, q *Queues, _ func()) {
+		repaired := time.Now().Add(3 * DefaultPatience)
+		c.hold = func(context.Context, int) error {
+			switch left := time.Until(repaired); {
+			case left > time.Second:
+				return kerr.KafkaStorageError
+			case left > 0:
+				return kerr.NotLeaderForPartition
+			}
+			return nil
+		}
+		send := func(value string, wait bool) error {
+			blocked := func() bool { return wait }
+			return q.SendBlocking(t.Context(), "q", blocked, &kgo.Record{Value: []byte(value)}).FirstErr()
+		}
+		if err := send("impatient", false); !errors.Is(err, kerr.KafkaStorageError) {
+			t.Errorf("without waiting: %v", err)
+		}
+		if err := send("patient", true); err != nil || fmt.Sprint(c.batches) != "[[impatient] [patient]]" {
+			t.Errorf("stored %v: %v", c.batches, err)
+		}
+	})
+}
+
 func TestSettleSharesRequests(t *testing.T) {
 	testRounds(t, func(t *testing.T, c *fakeCluster, q *Queues, release func()) {
 		errs := make([]error, 20)

@@ -25,21 +25,42 @@ func (q *Queues) Send(ctx context.Context, queue string, records ...*kgo.Record)
 	return q.sendTo(ctx, queue, nil, records)
 }
 
+// SendBlocking is Send for a caller that waits while a disk is full or failing. A second call of Send
+// could store the messages twice.
+//
+// After a few seconds it calls blocked before each retry, one call at a time, and gives up when that
+// returns false. Concurrent calls of SendBlocking share no requests.
+func (q *Queues) SendBlocking(
+	ctx context.Context, queue string, blocked func() (wait bool), records ...*kgo.Record,
+) kgo.ProduceResults {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c := newSendCall(queue, records)
+	(&sendRound{Queues: q, queue: queue, blocked: blocked}).run(ctx, c)
+	return c.results(records)
+}
+
 // sendTo is Send to one partition, or to those of the messages' keys if partition is nil.
 func (q *Queues) sendTo(ctx context.Context, queue string, partition *int32, records []*kgo.Record) kgo.ProduceResults {
-	results := make(kgo.ProduceResults, len(records))
 	if len(records) == 0 {
-		return results
+		return kgo.ProduceResults{}
 	}
 	c := newSendCall(queue, records)
 	c.partition = partition
 	if err := q.sends.do(ctx, queue, c, q.sendTogether); err != nil {
+		results := make(kgo.ProduceResults, len(records))
 		for i, record := range records {
 			results[i] = kgo.ProduceResult{Record: record, Err: err}
 			setDuplicate(record, false)
 		}
 		return results
 	}
+	return c.results(records)
+}
+
+// results returns the results of a call that has ended, and writes them into its records.
+func (c *sendCall) results(records []*kgo.Record) kgo.ProduceResults {
+	results := make(kgo.ProduceResults, len(records))
 	for i, record := range records {
 		m := &c.messages[i]
 		record.Partition, record.Offset = m.partition, m.offset

@@ -25,12 +25,19 @@ type sendRound struct {
 	queue    string
 	messages []*outgoing
 	producer *producer // nil: batches are not numbered
-	until    time.Time // the end of retries
+
+	mu      sync.Mutex         // guards until, and is held during a call of blocked
+	until   time.Time          // the end of retries
+	blocked func() (wait bool) // see SendBlocking; nil: the round does not wait for a disk
 }
 
 // sendTogether sends the messages of a round to all their partitions at once.
 func (q *Queues) sendTogether(ctx context.Context, queue string, calls []*sendCall) {
-	r := &sendRound{Queues: q, queue: queue, until: time.Now().Add(q.timeout())}
+	(&sendRound{Queues: q, queue: queue}).run(ctx, calls...)
+}
+
+func (r *sendRound) run(ctx context.Context, calls ...*sendCall) {
+	r.until = time.Now().Add(r.timeout())
 	for _, c := range calls {
 		for i := range c.messages {
 			r.messages = append(r.messages, &c.messages[i])
@@ -90,13 +97,24 @@ func (r *sendRound) retry(ctx context.Context, f func() error) error {
 	fullDisk := time.Now().Add(diskTimeout)
 	for {
 		err := f()
-		if errors.Is(err, kerr.KafkaStorageError) && time.Now().After(fullDisk) {
-			return err
-		}
-		if !awaitRetry(ctx, err, r.until) {
+		if err == nil || !awaitRetry(ctx, err, r.deadline(err, fullDisk)) {
 			return err
 		}
 	}
+}
+
+// deadline returns the end of retries after an error. From the time fullDisk on, a storage error
+// ends them, unless the caller waits. That wait does not count against Patience.
+func (r *sendRound) deadline(err error, fullDisk time.Time) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if now := time.Now(); errors.Is(err, kerr.KafkaStorageError) && (now.After(fullDisk) || now.After(r.until)) {
+		if r.blocked == nil || !r.blocked() {
+			return time.Time{}
+		}
+		r.until = time.Now().Add(r.timeout())
+	}
+	return r.until
 }
 
 // diskTimeout is how long a batch is sent again after KAFKA_STORAGE_ERROR. Another leader takes

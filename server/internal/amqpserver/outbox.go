@@ -1,17 +1,13 @@
 package amqpserver
 
 import (
-	"errors"
 	"strconv"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/amqp"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
-	"balsa/internal/timers"
+	"balsa/internal/stack"
 	"balsa/protocol/queue"
 )
 
@@ -30,18 +26,26 @@ type outgoing struct {
 	queue  string
 }
 
-// fullDiskPause is the pause between two attempts to write to a full disk.
-const fullDiskPause = 250 * time.Millisecond
+// storing is a batch of an outbox on its way to the queue.
+type storing struct {
+	server *Server
+	key    outboxKey
+	// sent has the messages of the present request, and later the rest. A message that was given up is
+	// the zero value.
+	sent, later []outgoing
+	blocked     map[*conn]bool // nil: no disk was full
+}
 
 // store sends a batch to its queue.
 func (s *Server) store(key outboxKey, batch []outgoing) {
-	for size := s.portion(key.topic, batch); len(batch) > 0; {
-		n := min(size, len(batch))
-		if waiting := s.tryStore(key, batch[:n]); len(waiting) > 0 {
-			s.storeBlocked(key, append(waiting, batch[n:]...))
-			return
-		}
-		batch = batch[n:]
+	stack.Grow()
+	b := storing{server: s, key: key, later: batch}
+	defer b.unblock()
+	for size := 0; len(b.later) > 0; {
+		size = max(size, s.portion(key.topic, b.later)) // the batch grows while it is blocked
+		n := min(size, len(b.later))
+		b.sent, b.later = b.later[:n], b.later[n:]
+		b.send()
 	}
 }
 
@@ -66,51 +70,31 @@ func (s *Server) portion(topic string, batch []outgoing) int {
 	return max(n, 1+len(batch)/maxPortions)
 }
 
-// storeBlocked keeps messages while a disk is full, and blocks their connections meanwhile.
-func (s *Server) storeBlocked(key outboxKey, batch []outgoing) {
-	s.counts.fullDisks.Add(1)
-	defer s.counts.fullDisks.Add(-1)
-	blocked := map[*conn]bool{}
-	for len(batch) > 0 {
-		batch = append(batch, s.outboxes.drain(key)...)
-		for _, o := range batch {
-			if c := o.channel.conn; !blocked[c] {
-				blocked[c] = true
-				c.block(1)
-			}
-		}
-		timers.Sleep(s.life, fullDiskPause)
-		batch = s.tryStore(key, batch)
-	}
-	for c := range blocked {
-		c.block(-1)
-	}
-}
-
-// tryStore sends a batch once, and returns the messages that wait for disk space.
-func (s *Server) tryStore(key outboxKey, batch []outgoing) (waiting []outgoing) {
-	records := make([]*kgo.Record, len(batch))
-	for i, o := range batch {
+// send stores b.sent, and answers its publishers.
+func (b *storing) send() {
+	records := make([]*kgo.Record, len(b.sent))
+	for i, o := range b.sent {
 		records[i] = o.record
 	}
-	results := key.client.Routed.Send(s.life, key.topic, records...)
-	for i := 0; i < len(batch); {
-		ch, freed := batch[i].channel, 0
+	results := b.key.client.Routed.SendBlocking(b.server.life, b.key.topic, b.awaitDisk, records...)
+	for i := 0; i < len(b.sent); {
+		if !b.sent[i].waits() {
+			i++
+			continue
+		}
+		ch, freed := b.sent[i].channel, 0
 		ch.conn.mu.Lock()
-		for ; i < len(batch) && batch[i].channel == ch; i++ {
-			if err := results[i].Err; errors.Is(err, kerr.KafkaStorageError) && ch.conn.alive.Err() == nil {
-				waiting = append(waiting, batch[i])
-			} else {
-				batch[i].finish(err)
-				freed += batch[i].bytes
-			}
+		for ; i < len(b.sent) && b.sent[i].waits() && b.sent[i].channel == ch; i++ {
+			b.sent[i].finish(results[i].Err)
+			freed += b.sent[i].bytes
 		}
 		ch.flushConfirms()
 		ch.conn.endSending(freed)
 		ch.conn.mu.Unlock()
 	}
-	return waiting
 }
+
+func (o outgoing) waits() bool { return o.publishing != nil }
 
 // finish handles the answer of the queue. The caller holds conn.mu.
 func (o outgoing) finish(err error) {
@@ -130,18 +114,5 @@ func (o outgoing) finish(err error) {
 		if temporary := queue.Temporary(err); temporary && o.sequence == 0 || !temporary && len(o.route.Queues) == 1 {
 			ch.failLater(reason, publishID)
 		}
-	}
-}
-
-// block changes the number of outboxes in which the connection waits for disk space.
-func (c *conn) block(n int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	switch c.blockedBy += n; {
-	case !c.wantsBlocked:
-	case c.blockedBy == n:
-		c.send(0, &amqp.ConnectionBlocked{Reason: "low on disk"})
-	case c.blockedBy == 0:
-		c.send(0, &amqp.ConnectionUnblocked{})
 	}
 }
