@@ -6,29 +6,44 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"balsa/internal/amqp"
 	"balsa/internal/platform"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/test/harness/amqpclient"
 )
 
+// launchWithDisk runs a node whose disk the test fills and frees.
+func launchWithDisk(t *testing.T) (_ *Server, setFull func(bool)) {
+	const total, low = 100 << 30, 200 << 20
+	var free atomic.Int64
+	free.Store(total)
+	p := platform.OS()
+	p.DiskUsage = func(string) (int64, int64, error) { return total, free.Load(), nil }
+	s, _ := launch(t, p, configWithAMQP(t))
+	return s, func(full bool) {
+		if free.Store(total); full {
+			free.Store(low)
+			until(t, "the disk is full", s.storage.disk.WasFull)
+		}
+	}
+}
+
+// A worker often publishes and consumes on one connection. Its acknowledgements free the disk, so
+// they must pass its blocked publishes.
 func TestAMQPFullDisk(t *testing.T) {
 	for name, c := range map[string]struct{ queues, bytes int }{"one queue": {1, 10}, "fan-out": {10, 512 << 10}} {
 		t.Run(name, func(t *testing.T) {
-			const total, low = 100 << 30, 200 << 20
-			var free atomic.Int64
-			free.Store(total)
-			p := platform.OS()
-			p.DiskUsage = func(string) (int64, int64, error) { return total, free.Load(), nil }
-			s, _ := launch(t, p, configWithAMQP(t))
+			s, setFull := launchWithDisk(t)
 			n, body := connectAMQP(t, s), strings.Repeat("x", c.bytes)
 			n.create(queue.Spec{Name: "jobs", Partitions: 1}, "1", "2", "3")
 			for i := range c.queues {
 				n.Do(&amqp.QueueDeclare{Queue: fmt.Sprint("results-", i)}, amqpclient.Bind("amq.fanout", "", ""))
 			}
 
-			free.Store(low)
-			until(t, "the disk is full", s.storage.disk.WasFull)
+			setFull(true)
 			n.Write(amqpclient.Message{Exchange: "amq.fanout", Body: body}.Frames(1))
 			n.wantReplies("connection.blocked")
 			_, err := n.CallOn(2, &amqp.ChannelOpen{}, &amqp.BasicQos{Count: 1}, &amqp.BasicConsume{Queue: "jobs"})
@@ -44,11 +59,30 @@ func TestAMQPFullDisk(t *testing.T) {
 			gone.Drop()
 			until(t, "its connection has ended", func() bool { return len(s.frontEnds.amqp.Connections()) == 1 })
 
-			free.Store(total)
+			setFull(false)
 			n.wantReplies("connection.unblocked", "basic.ack")
 			for i := range c.queues {
 				n.wantBodies(fmt.Sprint("results-", i), body)
 			}
 		})
 	}
+}
+
+func TestRefusalAfterFullDiskSparesOtherMessages(t *testing.T) {
+	t.Parallel()
+	s, setFull := launchWithDisk(t)
+	n := connectAMQP(t, s)
+	n.create(queue.Spec{Name: "short", Partitions: 1, Configs: map[string]string{
+		queueing.ConfigMaxMessages: "2", queueing.ConfigOverflow: queueing.RejectPublish,
+	}}, "first")
+	setFull(true)
+	blocked := func() bool {
+		setFull(false)
+		return true
+	}
+	results := n.queues.SendBlocking(t.Context(), "short", blocked, kgo.StringRecord("fits"), kgo.StringRecord("more"))
+	if results[0].Err != nil || !queueing.IsFull(results[1].Err) {
+		t.Errorf("got %v and %v, want only the second message refused", results[0].Err, results[1].Err)
+	}
+	n.wantBodies("short", "first", "fits")
 }

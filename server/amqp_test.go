@@ -432,8 +432,6 @@ func (n amqpNode) queueDeclaredAnew() {
 	}
 }
 
-// A worker often publishes and consumes on one connection. Its acknowledgements free the disk, so
-// they must pass its blocked publishes.
 func TestAMQPCleanStop(t *testing.T) {
 	c := configWithAMQP(t)
 	s, stop := launch(t, platform.OS(), c)

@@ -254,7 +254,7 @@ func (r *sendRound) sendBatch(ctx context.Context, t *topic, partition int32, me
 	unsure := false // an attempt without an answer may have stored the batch
 	err = r.retry(ctx, func() (err error) {
 		if answer, err = r.produce(ctx, *t, partition, b); err != nil && Temporary(err) {
-			unsure = true
+			unsure = unsure || !queueing.IsDiskFull(err)
 			now, failed := r.topic(ctx, r.queue)
 			if _, deleted := errors.AsType[*NotFoundError](failed); deleted {
 				return failed

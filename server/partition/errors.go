@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/raft"
 )
@@ -24,8 +25,8 @@ func (e *FullDiskError) Error() string {
 	if len(e.Nodes) > 1 {
 		disk, is = "disks of nodes", "are"
 	}
-	return fmt.Sprintf("the %s %s %s full: delete topics, shorten their retention, or add space",
-		disk, strings.Trim(fmt.Sprint(e.Nodes), "[]"), is)
+	return fmt.Sprintf("the %s %s %s full: %s",
+		disk, strings.Trim(fmt.Sprint(e.Nodes), "[]"), is, queueing.FullDiskRemedy)
 }
 
 // Unwrap returns Kafka's error.
