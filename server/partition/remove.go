@@ -58,8 +58,8 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 
 // retryRemovals deletes the data that failed removals have left. Their errors were logged.
 func (m *Manager) retryRemovals() {
-	if m.removalFailed.Swap(false) && m.RemoveOrphans(m.image.Load()) != nil {
-		m.removalFailed.Store(true)
+	if m.removalFailed.Swap(false) {
+		_ = m.RemoveOrphans(m.image.Load())
 	}
 }
 
@@ -121,8 +121,16 @@ func (m *Manager) forgetting(image *cluster.Image, id raft.GroupID) func(raft.Gr
 
 // RemoveOrphans deletes the data of replicas that are not assigned to this node. A crash may leave
 // such data, and topics may be deleted while the node is down. image must be current: it has the
-// registration of this start.
+// registration of this start. After an error, the next retention check tries again.
 func (m *Manager) RemoveOrphans(image *cluster.Image) error {
+	err := m.removeOrphans(image)
+	if err != nil {
+		m.removalFailed.Store(true)
+	}
+	return err
+}
+
+func (m *Manager) removeOrphans(image *cluster.Image) error {
 	m.syncing.Lock() // so that no replica is opened now
 	defer m.syncing.Unlock()
 	m.mayDelete = true

@@ -28,3 +28,20 @@ func TestFailedRemovalIsRepeated(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedRemovalAtTheStartIsRepeated(t *testing.T) {
+	f := newFixture(t, nil)
+	f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
+	disk := vfs.Injected(f.fs, vfs.Fail(vfs.OpSyncDir))
+	f.manager.syncing.Lock()
+	f.manager.FS = disk
+	f.manager.syncing.Unlock()
+	if f.manager.RemoveOrphans(f.image) == nil {
+		t.Fatal("the removal has not failed")
+	}
+	disk.SetRule(nil)
+	f.manager.retryRemovals()
+	if names := f.onDisk(); len(names) > 0 {
+		t.Errorf("left on disk: %v", names)
+	}
+}
