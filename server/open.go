@@ -16,6 +16,7 @@ import (
 	"balsa/log/journal"
 	"balsa/log/vfs"
 	"balsa/raft"
+	"balsa/server/cluster"
 	"balsa/server/clusterca"
 	"balsa/server/controller"
 	"balsa/server/coordinator"
@@ -135,6 +136,10 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	}
 	s.storage.syncer = raft.NewSyncer(syncConcurrency)
 	s.storage.syncs = histogram.NewRecent(s.storage.syncer.Times(), s.storage.journal.SyncTimes())
+	var latest func() *cluster.Image
+	if s.config.Authorize {
+		latest = s.machine.Image
+	}
 	s.manager, err = partition.NewManager(partition.ManagerConfig{
 		Node:              s.node,
 		Dir:               s.config.DataDir,
@@ -153,6 +158,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		QueueSegmentBytes: s.storage.disk.QueueSegment(),
 		OnLeadership:      s.leadershipChanged,
 		Verdict:           s.guard.verdict,
+		Latest:            latest,
 		Bounds:            s.bounds,
 		Archive:           s.archive.Cache(),
 		Restore:           s.archive.RestoreTopic,

@@ -39,7 +39,7 @@ type Shards interface {
 }
 
 // ManagerConfig configures a Manager. All fields but OpenFiles, Journal, Budget, Call,
-// QueueSegmentBytes, OnLeadership, Verdict, Bounds, Archive and Restore are required.
+// QueueSegmentBytes, OnLeadership, Verdict, Latest, Bounds, Archive and Restore are required.
 type ManagerConfig struct {
 	Node           raft.NodeID
 	Dir            string // the data directory
@@ -68,6 +68,9 @@ type ManagerConfig struct {
 	OnLeadership func(raft.GroupID, raft.Leadership)
 	// Verdict returns what the broker may do for a share group on a topic. Nil: everything.
 	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
+	// Latest returns the node's newest metadata, by which share groups are then configured. Sync may be
+	// seconds behind while it opens replicas, and a revoked right must end at once.
+	Latest func() *cluster.Image
 	// Bounds has the limits on the memory of partitions, and learns of refusals.
 	Bounds *bounds.Guard
 	// Archive reads archived segments. Nil: this node has no archive.
