@@ -41,7 +41,8 @@ type checkpointer struct {
 	// it while a save waits for the state machine.
 	trimTo atomic.Int64
 	keep   atomic.Pointer[kept] // see KeepFrom
-	held   bool                 // keep has prevented the last trim, so another is due
+	// untrimmed says that the last trim may be incomplete, because of keep or a crash.
+	untrimmed bool
 }
 
 // kept are entries that must not be deleted yet.
@@ -68,7 +69,7 @@ func (g *Group) Kept() (from log.Index, ok bool) {
 
 // opened sets the state of a replica that starts from the checkpoint with the given index.
 func (c *checkpointer) opened(index log.Index, plog *log.Log) {
-	c.index, c.size, c.at = index, plog.Size(), time.Now()
+	c.index, c.size, c.at, c.untrimmed = index, plog.Size(), time.Now(), true
 	if last := plog.LastIndex(); last > index+checkpointBacklog {
 		c.backlog = last
 	}
@@ -88,7 +89,8 @@ func (g *Group) checkpointDue(now time.Time) bool {
 	c := &g.checkpoint
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if g.plog.Trimmable(log.Offset(c.trimTo.Load())) && now.Sub(c.at) > g.trimAge() && (c.held || g.state.movedFrom(c.index)) {
+	if g.plog.Trimmable(log.Offset(c.trimTo.Load())) && now.Sub(c.at) > g.trimAge() &&
+		(c.untrimmed || g.state.movedFrom(c.index)) {
 		return true
 	}
 	applied := log.Index(g.state.store.applied.Load())
@@ -152,7 +154,7 @@ func (g *Group) Checkpoint() error {
 	if from, ok := g.Kept(); ok {
 		last = min(last, from-1)
 	}
-	c.held = last < p.index
+	c.untrimmed = last < p.index
 	if to := log.Offset(c.trimTo.Load()); to > g.plog.FirstOffset() {
 		if _, err := g.plog.TrimPrefix(to, last); err != nil {
 			return fmt.Errorf("trim %s: %w", g.id, err)

@@ -88,6 +88,25 @@ func TestCheckpointFreesSpace(t *testing.T) {
 	}
 }
 
+// A process may end between a checkpoint and its trim. An idle follower then gets no further entry.
+func TestTrimIsResumedAfterAStart(t *testing.T) {
+	conf := everyAppend
+	conf.SegmentBytes = 200
+	c := newTestCluster(t, 1, conf)
+	c.write("a", 10)
+	g := c.nodes[0].group
+	if err := g.Checkpoint(); err != nil {
+		t.Fatal(err)
+	}
+	g.checkpoint.mu.Lock()
+	g.checkpoint.opened(g.checkpoint.index, g.plog)
+	g.checkpoint.mu.Unlock()
+	g.SetLogStart(8)
+	if !g.checkpointDue(time.Now().Add(checkpointAge + time.Second)) {
+		t.Error("the segments below the log start stay")
+	}
+}
+
 // The library does not pass no-ops and barriers to the state machine. A segment that ends with them
 // must still be deleted, even if they were committed later than its records.
 func TestBarrierKeepsNoSpace(t *testing.T) {
