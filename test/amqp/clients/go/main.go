@@ -105,12 +105,30 @@ func load(address string) {
 			}
 		}
 	}()
+	states := make(chan *amqp.StateChanged, 1)
+	channel.NotifyStateChange(states)
 	for number := 0; ; number++ {
 		if err := publish(channel, name, "", number); err != nil {
 			log.Print(err)
+			awaitRecovery(states)
 		} else {
 			fmt.Println("confirmed", number)
 		}
 		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// awaitRecovery returns when the channel is set up again. The library would send a publish even before
+// it repeats confirm.select. The broker does not count that one, so all later confirms would be off by one.
+func awaitRecovery(states <-chan *amqp.StateChanged) {
+	for timeout := time.After(30 * time.Second); ; {
+		select {
+		case state := <-states:
+			if state.To == amqp.StateOpen {
+				return
+			}
+		case <-timeout: // after a nack, no recovery follows
+			return
+		}
 	}
 }
