@@ -92,7 +92,9 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 			if isGarbage == nil {
 				isGarbage = s.Env.Garbage(w, since)
 			}
-			s.judge(s.measure(id, batches, since, isGarbage), &at)
+			found := s.measure(id, batches, since, isGarbage)
+			found.Largest = n.largestRewritten(id)
+			s.judge(found, &at)
 		}
 	}
 }
@@ -207,6 +209,17 @@ func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch) {
 		}
 	}
 	return rewritten, others
+}
+
+// largestRewritten returns the size of the largest segment that a replica has rewritten.
+func (n *node) largestRewritten(id raft.GroupID) (size int) {
+	for _, file := range n.segmentFiles(id) {
+		if hasGeneration(path.Base(file)) {
+			content, _ := n.disk.Files().ReadFile(file)
+			size = max(size, len(content))
+		}
+	}
+	return size
 }
 
 // hasGeneration reports whether a file belongs to a segment that was rewritten.
