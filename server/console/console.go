@@ -82,7 +82,7 @@ type Console struct {
 	templates pageTemplates // by the name of the page
 	handler   http.Handler
 	reading   *slots // for the requests that read messages
-	waiting   *slots // for those that wait for new messages
+	waiting   *slots // for requests that wait for new messages
 }
 
 const (

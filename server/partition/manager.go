@@ -66,7 +66,7 @@ type ManagerConfig struct {
 	// OnLeadership is called for every leadership change of a local replica, in order for each
 	// replica. It must not block. A broker passes it on to leadership.Table.Changed.
 	OnLeadership func(raft.GroupID, raft.Leadership)
-	// Verdict returns what the broker may do for a share group on a topic. Nil: everything.
+	// Verdict returns the broker's rights for a share group on a topic. Nil: it has all.
 	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
 	// Latest returns the node's newest metadata, by which share groups are then configured. Sync may be
 	// seconds behind while it opens replicas, and a revoked right must end at once.

@@ -90,9 +90,8 @@ func OperationsIn(req *kmsg.IncrementalAlterConfigsRequest) (ops Operations) {
 // that of the client drops tagged fields.
 type Send func(context.Context, kmsg.Request) (kmsg.Response, error)
 
-// Do has a cluster decide operations. When it returns, all live brokers route by the result. After
-// an error, the operations that have no result may have taken effect. So may those whose result is
-// amqp.InternalError.
+// Do has a cluster decide operations. When it returns, all live brokers route by the result. An
+// operation may have taken effect even if it has no result, or the result amqp.InternalError.
 func Do(ctx context.Context, send Send, ops ...Operation) (all Results, _ error) {
 	for chunk := range slices.Chunk(Operations(ops), MaxOperations) {
 		req := &kmsg.IncrementalAlterConfigsRequest{Version: 1}

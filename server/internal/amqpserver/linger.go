@@ -15,8 +15,8 @@ import (
 // and a commit for each one would delay the messages that are published meanwhile.
 const ackLinger = 20 * time.Millisecond
 
-// mayLinger says whether no delivery waits for an acknowledgement. Configs beyond those of the
-// queue's declaration can make it wait, for an order or a limit. So can a low limit of the broker.
+// mayLinger says whether no delivery waits for an acknowledgement. A delivery may wait if the
+// broker allows few locks, or if the group has further configs, such as an order or limits by key.
 func mayLinger(resolver *cluster.Resolver, image *cluster.Image, topic string) bool {
 	q := image.Routing.Queue(topic)
 	if q == nil {
