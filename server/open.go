@@ -16,7 +16,6 @@ import (
 	"balsa/log/journal"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
 	"balsa/server/clusterca"
 	"balsa/server/controller"
 	"balsa/server/coordinator"
@@ -136,10 +135,6 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	}
 	s.storage.syncer = raft.NewSyncer(syncConcurrency)
 	s.storage.syncs = histogram.NewRecent(s.storage.syncer.Times(), s.storage.journal.SyncTimes())
-	var latest func() *cluster.Image
-	if s.config.Authorize {
-		latest = s.machine.Image
-	}
 	s.manager, err = partition.NewManager(partition.ManagerConfig{
 		Node:              s.node,
 		Dir:               s.config.DataDir,
@@ -158,7 +153,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		QueueSegmentBytes: s.storage.disk.QueueSegment(),
 		OnLeadership:      s.leadershipChanged,
 		Verdict:           s.guard.verdict,
-		Latest:            latest,
+		Latest:            s.machine.Image,
 		Bounds:            s.bounds,
 		Archive:           s.archive.Cache(),
 		Restore:           s.archive.RestoreTopic,
