@@ -97,24 +97,27 @@ func (r *sendRound) retry(ctx context.Context, f func() error) error {
 	fullDisk := time.Now().Add(diskTimeout)
 	for {
 		err := f()
-		if err == nil || !awaitRetry(ctx, err, r.deadline(err, fullDisk)) {
+		if err == nil {
+			return nil
+		}
+		if until, ok := r.awaitDisk(err, fullDisk); !ok || !awaitRetry(ctx, err, until) {
 			return err
 		}
 	}
 }
 
-// deadline returns the end of retries after an error. From the time fullDisk on, a storage error
-// ends them, unless the caller waits. That wait does not count against Patience.
-func (r *sendRound) deadline(err error, fullDisk time.Time) time.Time {
+// awaitDisk lets the caller wait if a storage error has lasted until the time fullDisk. That wait does
+// not count against Patience. It returns the end of retries, or false if the caller does not wait.
+func (r *sendRound) awaitDisk(err error, fullDisk time.Time) (until time.Time, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now := time.Now(); errors.Is(err, kerr.KafkaStorageError) && (now.After(fullDisk) || now.After(r.until)) {
 		if r.blocked == nil || !r.blocked() {
-			return time.Time{}
+			return time.Time{}, false
 		}
 		r.until = time.Now().Add(r.timeout())
 	}
-	return r.until
+	return r.until, true
 }
 
 // diskTimeout is how long a batch is sent again after KAFKA_STORAGE_ERROR. Another leader takes

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol"
 )
 
@@ -34,7 +35,7 @@ func (d Disk) problem() string {
 	case d.Failed:
 		return "has failed (" + d.Dir + "): producing there is refused; replace it"
 	case d.Full():
-		return "is full (" + d.Dir + "): producing there is refused; delete topics, shorten their retention, or add space"
+		return "is full (" + d.Dir + "): producing there is refused; " + queueing.FullDiskRemedy
 	}
 	return ""
 }
