@@ -81,7 +81,7 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 			at := history.Event{
 				Client: n.name, Outcome: history.OK, Begin: now, End: now, Topic: t.Name, Partition: id.Partition,
 			}
-			rewritten, others := n.batches(id)
+			rewritten, others, largest := n.batches(id)
 			batches := slices.Concat(rewritten, others)
 			s.noteEntries(id, batches, now)
 			s.noteFreed(id, at, rewritten) // the others may have uncommitted gaps for repeated messages
@@ -93,7 +93,7 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 				isGarbage = s.Env.Garbage(w, since)
 			}
 			found := s.measure(id, batches, since, isGarbage)
-			found.Largest = n.largestRewritten(id)
+			found.Largest = largest
 			s.judge(found, &at)
 		}
 	}
@@ -184,19 +184,19 @@ func (s *space) measure(
 }
 
 // batches returns the whole batches in the files of a replica: those of rewritten segments, and
-// others.
-func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch) {
+// others. largest is the size of the largest rewritten segment.
+func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch, largest int) {
 	files, dir := n.disk.Files(), path.Join(partition.LogsDir, id.String())
 	names, _ := files.ReadDir(dir)
 	for _, name := range names {
 		if !strings.HasSuffix(name, ".log") {
 			continue
 		}
+		rest, _ := files.ReadFile(path.Join(dir, name))
 		into := &others
 		if hasGeneration(name) {
-			into = &rewritten
+			into, largest = &rewritten, max(largest, len(rest))
 		}
-		rest, _ := files.ReadFile(path.Join(dir, name))
 		for {
 			h, err := batch.ParseHeader(rest)
 			if err != nil || int(h.Length) > len(rest) {
@@ -208,18 +208,7 @@ func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch) {
 			rest = rest[h.Length:]
 		}
 	}
-	return rewritten, others
-}
-
-// largestRewritten returns the size of the largest segment that a replica has rewritten.
-func (n *node) largestRewritten(id raft.GroupID) (size int) {
-	for _, file := range n.segmentFiles(id) {
-		if hasGeneration(path.Base(file)) {
-			content, _ := n.disk.Files().ReadFile(file)
-			size = max(size, len(content))
-		}
-	}
-	return size
+	return rewritten, others, largest
 }
 
 // hasGeneration reports whether a file belongs to a segment that was rewritten.
