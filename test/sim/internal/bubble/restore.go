@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -123,6 +123,10 @@ func (w *World) restoreCluster(ctx context.Context, from *remains) {
 	}
 }
 
+// lacksNewTopic matches the loss of a topic that an operator created during the faults. Such a topic
+// may not get into the backup, and the restore must say so.
+var lacksNewTopic = regexp.MustCompile(`has nothing of (scratch|inquiry)-`)
+
 // restore writes the node's disk from a backup, and then cuts its power.
 func (n *node) restore(ctx context.Context, source *store.Opened, from *remains) error {
 	w := n.world
@@ -135,8 +139,7 @@ func (n *node) restore(ctx context.Context, source *store.Opened, from *remains)
 	on := platform.Platform{FS: mount, Archive: func(string) store.Store { return &bucket.Client{Bucket: w.archive.bucket, Node: n.id} }}
 	q := &backup.Request{Source: source, At: backup.Latest}
 	p, _, err := server.RestoreOn(ctx, on, n.config(mount.Dir), q)
-	// During faults a new partition may not get into the backup. The restore must say so.
-	isOther := func(loss error) bool { return !strings.Contains(loss.Error(), "has nothing of scratch-") }
+	isOther := func(loss error) bool { return !lacksNewTopic.MatchString(loss.Error()) }
 	if errors.Is(err, backup.ErrIncomplete) && !from.Even && !slices.ContainsFunc(p.Losses, isOther) {
 		q.Partial = true
 		if p, _, err = server.RestoreOn(ctx, on, n.config(mount.Dir), q); err == nil && slices.ContainsFunc(p.Losses, isOther) {
