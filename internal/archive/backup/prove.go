@@ -33,8 +33,8 @@ func (w *Writer) Report() *Report {
 	return &Report{Archive: w.Archive, SuspectUpTo: w.suspectUpTo.Load()}
 }
 
-// prove reports the previous round, and notes which groups are
-// whole now. image is the metadata of the round if this node is the controller.
+// prove reports the previous round, and notes which groups are whole now. image is the metadata at
+// the start of the round if this node is the controller.
 func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image) {
 	p, suspectUpTo := &w.proof, w.suspectUpTo.Load()
 	if p.suspectUpTo != suspectUpTo {
@@ -58,7 +58,7 @@ func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image) {
 	whole := image != nil && w.metadata.version >= image.Version && w.metadata.time > reliable &&
 		time.Since(w.Audit().at) < auditLife
 	if p.metadataSince = extend(p.metadataSince, whole, cut); whole {
-		p.noteTopics(image, cut)
+		p.noteTopics(w.metadata.topics, cut) // a restore reads the stored version, which may be newer than image
 	} else {
 		p.topics = nil
 	}
@@ -75,9 +75,9 @@ func extend(since int64, whole bool, cut int64) int64 {
 	return since
 }
 
-func (p *prover) noteTopics(image *cluster.Image, cut int64) {
-	topics := make(map[cluster.TopicID]TopicProof, len(image.Topics))
-	for id, t := range image.Topics {
+func (p *prover) noteTopics(stored map[cluster.TopicID]*cluster.Topic, cut int64) {
+	topics := make(map[cluster.TopicID]TopicProof, len(stored))
+	for id, t := range stored {
 		topics[id] = TopicProof{ID: id, Partitions: int32(len(t.Partitions)), Since: cmp.Or(p.topics[id].Since, cut)}
 	}
 	p.topics = topics

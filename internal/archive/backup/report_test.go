@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"reflect"
 	"testing"
 	"time"
@@ -54,6 +55,31 @@ func TestAConfirmedPointRestoresAtOnce(t *testing.T) {
 		if states[f.round()] = f.all(); round > 0 {
 			f.check(f.confirmed(), states[f.confirmed()])
 		}
+	}
+}
+
+// The controller confirms its leadership before it stores the metadata, which may change meanwhile.
+func TestTheProofCoversATopicThatIsCreatedDuringTheRound(t *testing.T) {
+	f := newFixture(t)
+	f.audit()
+	image := cluster.NewImage()
+	image.Version = f.Image.Version - 1
+	f.writer.Metadata = func(_ context.Context, confirm bool) *cluster.Image {
+		if confirm {
+			image = f.Image
+		}
+		return image
+	}
+	f.writer.Leaders = func() []replica.Leader { return nil }
+	f.round()
+	f.writer.Leaders = f.Manager().Leaders
+	whole := f.round()
+	if point := f.confirmed(); point != 0 {
+		_, plan := f.restore(point)
+		t.Errorf("a round without the new partition is confirmed; its restore says: %v", plan.Incomplete())
+	}
+	if f.round(); f.confirmed() != whole {
+		t.Errorf("confirmed %d, want %d", f.confirmed(), whole)
 	}
 }
 

@@ -66,6 +66,7 @@ type Writer struct {
 	metadata struct {
 		leads               bool
 		version             uint64
+		topics              map[cluster.TopicID]*cluster.Topic // of that version
 		time, retentionTime int64
 	}
 	proof    prover
@@ -277,7 +278,7 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 		}
 	}
 	if err == nil {
-		last.version, last.time = image.Version, at
+		last.version, last.topics, last.time = image.Version, image.Topics, at
 	}
 	return err
 }
