@@ -41,7 +41,7 @@ func (p *Partition) newInspector() *inspector {
 	if !rules.shared && !p.IsQueue() {
 		return nil
 	}
-	queue := p.queueRules()
+	queue := p.queueRules(p.image())
 	return &inspector{
 		placement: rules, now: now.UnixMilli(), ttls: queue.Enabled,
 		headers: queueing.HeaderChecker{Now: now.UnixMilli(), Ranks: queue.MaxPriority > 0},

@@ -17,10 +17,10 @@ import (
 // periodic work on queues is in time for a longer one.
 const shortTTL = 5000
 
-// queueRules returns the rules that the topic sets for all its share groups.
-func (p *Partition) queueRules() queueing.Rules {
+// queueRules returns the rules that the topic sets for all its share groups, at the feature level of image.
+func (p *Partition) queueRules(image *cluster.Image) queueing.Rules {
 	c := p.config.Load()
-	if !c.CleanupAck || p.image().Feature(cluster.FeatureQueue) < cluster.RoutingLevel {
+	if !c.CleanupAck || image.Feature(cluster.FeatureQueue) < cluster.RoutingLevel {
 		return queueing.Rules{}
 	}
 	rules := queueing.Rules{
@@ -49,7 +49,7 @@ func (e *fullError) Unwrap() error { return &e.records }
 // admitToQueue refuses a batch if the queue is full. It follows admitBatch, so the retry of a stored
 // batch is never refused. The caller holds p.mu, and proposes the batch next.
 func (p *Partition) admitToQueue(a *Append, opts produceOptions) error {
-	rules := p.queueRules()
+	rules := p.queueRules(p.image())
 	a.hasTTL = opts.inspector != nil && opts.inspector.hasTTL
 	a.enforces = rules.Enabled && (a.hasTTL || rules.Limited() || 0 <= rules.TTL && rules.TTL < shortTTL)
 	if !a.enforces {
