@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"balsa/internal/amqp"
 	"balsa/protocol/queue"
 )
@@ -168,12 +170,15 @@ func (ch *channel) sendSettlements(kind queue.Kind, r *settleRequest) {
 	if kind == queue.Accept {
 		ch.server.counts.acknowledged.Add(int64(len(receipts) - len(errs)))
 	}
+	harmless := ch.harmlessRefusals(ctx, kind, receipts, errs)
 	ch.conn.mu.Lock()
 	defer ch.conn.mu.Unlock()
 	for _, d := range r.deliveries {
 		if d.lockedUntil = until; errs[d.receipt] != nil {
 			d.lockedUntil = time.Time{}
-			ch.settleFailed(settlement{d, kind}, errs[d.receipt])
+			if !harmless[d.receipt] {
+				ch.settleFailed(d.receipt, errs[d.receipt])
+			}
 		}
 		if kind == queue.Release {
 			d.consumer.refund()
@@ -181,14 +186,38 @@ func (ch *channel) sendSettlements(kind queue.Kind, r *settleRequest) {
 	}
 }
 
-// settleFailed closes the connection if the message may be delivered again. AMQP has no other way
-// to tell a client that. The caller holds conn.mu.
-func (ch *channel) settleFailed(s settlement, err error) {
-	t := ch.server.Machine.Image().TopicsByName[s.receipt.Topic]
-	switch {
-	case t == nil || binary.BigEndian.Uint32(t.ID[:]) != s.receipt.TopicID: // the queue was deleted
-	case errors.Is(err, queue.ErrNotHeld) && s.kind != queue.Accept: // purged, or the request was repeated
-	default:
+// harmlessRefusals returns the refused receipts that the client need not hear of. ErrNotHeld may mean
+// a lost lock, but also a purged message or a repeated request, so it asks which messages are done.
+func (ch *channel) harmlessRefusals(
+	ctx context.Context, kind queue.Kind, receipts []queue.Receipt, errs map[queue.Receipt]error,
+) map[queue.Receipt]bool {
+	if len(errs) == 0 || kind == queue.Accept { // a queue accepts purged and repeated ones
+		return nil
+	}
+	inspectors := map[[2]string]*queue.Inspector{} // by topic and group
+	isDone := func(r queue.Receipt) bool {
+		key := [2]string{r.Topic, r.Group}
+		if inspectors[key] == nil {
+			in, err := ch.conn.client.Queues.Inspect(ctx, r.Topic, queue.Search{Group: r.Group})
+			if err != nil {
+				return false
+			}
+			inspectors[key] = in
+		}
+		_, open, err := inspectors[key].Match(ctx, &kgo.Record{Partition: r.Partition, Offset: r.Offset})
+		return err == nil && !open
+	}
+	harmless := map[queue.Receipt]bool{}
+	for _, r := range receipts {
+		harmless[r] = errors.Is(errs[r], queue.ErrNotHeld) && (kind == queue.Release || isDone(r))
+	}
+	return harmless
+}
+
+// settleFailed closes the connection because a message may be delivered again, unless its queue was
+// deleted. AMQP has no other way to tell a client that. The caller holds conn.mu.
+func (ch *channel) settleFailed(r queue.Receipt, err error) {
+	if t := ch.server.Machine.Image().TopicsByName[r.Topic]; t != nil && binary.BigEndian.Uint32(t.ID[:]) == r.TopicID {
 		ch.conn.failLocked(amqp.Errorf(amqp.ConnectionForced,
 			"unacknowledged messages of queue %s will be delivered again: %v", t.Name, err), 0)
 	}
