@@ -68,21 +68,6 @@ func (b *Broker) untilAbandoned(ctx, waiting context.Context) (_ context.Context
 	}
 }
 
-// doubtsRefusal says whether the request was refused by ACLs that may be old. Clients give up after
-// such an answer.
-func (c *call) doubtsRefusal(ctx context.Context, b *Broker) bool {
-	if len(c.Rights.Refused()) == 0 || b.Isolation == nil {
-		return false
-	}
-	return b.Isolation.Confirm(ctx) != nil || b.Authorizer() != c.authorizer
-}
-
-// doubtsLogin says whether a login that failed by a version of the metadata might have succeeded.
-// Clients give up after a failed login, too.
-func (b *Broker) doubtsLogin(ctx context.Context, seen uint64) bool {
-	return b.Isolation != nil && (b.Isolation.Confirm(ctx) != nil || b.Metadata.Image().Version != seen)
-}
-
 // redirect completes the Metadata response of a broker that cannot confirm its metadata, so that
 // the client asks another broker next. It names the brokers that this one does not hear, because the
 // client may reach them. It names this broker only if the client may have a use for it.

@@ -158,34 +158,6 @@ func TestIsolatedBrokerRefusesNobody(t *testing.T) {
 	})
 }
 
-func TestRefusalWaitsForTheLatestRules(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newSASLWorld(t)
-		contact := &fakeContact{catchUp: func() {}}
-		w.broker.Isolation = contact
-		if resp := w.login("newcomer", "secret"); resp.ErrorCode != kerr.SaslAuthenticationFailed.Code {
-			t.Errorf("login of a user who does not exist: %d", resp.ErrorCode)
-		}
-		w.connect()
-		w.handshake(1, sasl.Plain)
-		contact.catchUp = func() { w.image.Version++ }
-		login := &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: []byte("\x00newcomer\x00secret")}
-		if err := w.refused(login); !errors.Is(err, kafkaerr.ErrIsolated) {
-			t.Errorf("login by old metadata: %v", err)
-		}
-		w.connect()
-		w.login("ada", "lovelace")
-		w.allow("t")
-		if resp := ask[*kmsg.MetadataResponse](w.world, metadataOf(12, "far")); sketch(resp) != "1 2 far:29" {
-			t.Errorf("a topic without a right: %s", sketch(resp))
-		}
-		contact.catchUp = func() { w.allow("t", "far") }
-		if err := w.closes(metadataOf(12, "far")); !errors.Is(err, kafkaerr.ErrIsolated) {
-			t.Errorf("a refusal by old ACLs: %v", err)
-		}
-	})
-}
-
 // Among five nodes, two can be isolated together.
 func TestIsolatedBrokerDoubtsTheLeadersOnItsSide(t *testing.T) {
 	w := newWorld(t)

@@ -60,7 +60,7 @@ func (a *authentication) lifeOf(who *sasl.Identity) context.Context {
 	case who.Token:
 		return logins.Token(who.TokenID)
 	default:
-		return logins.User(who.User, a.running.seen)
+		return logins.User(who.User, a.running.seen.version)
 	}
 }
 

@@ -94,7 +94,7 @@ func (a *authentication) step(waiting context.Context, message []byte) (answer [
 	case err != nil:
 		if failed := (*sasl.Error)(nil); errors.As(err, &failed) {
 			a.fail(a.running.mechanism, err)
-			if a.doubts(waiting, a.running.seen) {
+			if a.doubts(waiting, a.running.seen, failed.User) {
 				timers.Sleep(waiting, a.config.FailureDelay)
 				return nil, 0, kafkaerr.ErrIsolated
 			}

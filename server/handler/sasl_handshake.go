@@ -38,7 +38,10 @@ func (a *authentication) handshake(req *kmsg.SASLHandshakeRequest) kmsg.Response
 		conversation = wrongMechanism(fmt.Sprintf("SASL mechanism '%s' requested by client is not supported for re-authentication of mechanism '%s'",
 			req.Mechanism, a.mechanism))
 	}
-	a.running = &saslAttempt{mechanism: req.Mechanism, conversation: conversation, bare: req.Version == 0, seen: a.metadata.Image().Version}
+	a.running = &saslAttempt{
+		mechanism: req.Mechanism, conversation: conversation, bare: req.Version == 0,
+		seen: credentialsIn(a.metadata.Image()),
+	}
 	return resp
 }
 

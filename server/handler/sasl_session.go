@@ -73,7 +73,7 @@ var (
 type authentication struct {
 	config   *SASL
 	metadata Metadata
-	doubts   func(ctx context.Context, seen uint64) bool // see Broker.doubtsLogin
+	doubts   func(ctx context.Context, old credentials, name string) bool // see Broker.doubtsLogin
 	client   Connection
 	done     atomic.Bool  // the client is authenticated
 	running  *saslAttempt // nil: the client has not begun, or is authenticated
@@ -92,7 +92,7 @@ type authentication struct {
 type saslAttempt struct {
 	mechanism    string
 	conversation sasl.Conversation
-	seen         uint64 // version of the metadata when the attempt began
+	seen         credentials // when the attempt began
 	// bare says that the client's messages have no request header around them: it has sent
 	// SaslHandshake v0.
 	bare bool
