@@ -37,6 +37,8 @@ type Request struct {
 
 	login      login
 	authorizer *acl.Authorizer // of Rights
+	// refusedByOwners says that package ownership has refused. It also reads the ACLs of other users.
+	refusedByOwners bool
 }
 
 // Reply is the answer to a request. Call Release after it was written, or if it will not be.

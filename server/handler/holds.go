@@ -18,8 +18,9 @@ func (b *Broker) asOwner(r *Request) owner.Owner {
 	return b.Owners.Caller(r.Caller.Principal, r.Caller.Host)
 }
 
-// audit notes a refusal of package ownership for the audit log.
+// audit notes a refusal of package ownership for the audit log and for doubtsRefusal.
 func audit(r *Request, refused *ownership.Refusal) {
+	r.refusedByOwners = true
 	r.Rights.Need(refused.Operation, kmsg.ACLResourceTypeTopic, refused.Topic)
 }
 

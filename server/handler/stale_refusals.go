@@ -10,22 +10,24 @@ import (
 )
 
 // Clients give up after a failed login or a refused right. So a broker confirms its metadata before it
-// sends such an answer. If that fails, or the caller's own credentials or ACLs have changed, it closes
-// the connection, and the client tries again. Changes for other users close no connection.
+// sends such an answer. If that fails, or the credentials or ACLs behind the answer have changed, it
+// closes the connection, and the client tries again.
 
 // doubtsRefusal says whether the latest ACLs might allow what the request was refused.
 func (c *call) doubtsRefusal(ctx context.Context, b *Broker) bool {
 	if len(c.Rights.Refused()) == 0 || b.Isolation == nil {
 		return false
 	}
-	return b.Isolation.Confirm(ctx) != nil || !sameRules(c.authorizer, b.Authorizer(), c.Caller.Principal)
+	if b.Isolation.Confirm(ctx) != nil {
+		return true
+	}
+	latest := b.Authorizer()
+	return latest != c.authorizer && (c.refusedByOwners || !sameRules(c.authorizer, latest, c.Caller.Principal))
 }
 
 // sameRules says whether two authorizers are sure to make the same decisions for a principal.
 func sameRules(old, latest *acl.Authorizer, who acl.Principal) bool {
 	switch {
-	case old == latest:
-		return true
 	case old == nil, latest == nil, !slices.Equal(old.SuperUsers, latest.SuperUsers):
 		return false
 	case old.AllowIfNone, latest.AllowIfNone: // deleting another user's ACL can open a resource to all

@@ -12,6 +12,7 @@ import (
 	"balsa/internal/rules/kafkaerr"
 	"balsa/server/acl"
 	"balsa/server/cluster"
+	"balsa/server/internal/ownership"
 	"balsa/server/sasl"
 )
 
@@ -86,5 +87,18 @@ func TestRefusalWaitsForTheLatestRules(t *testing.T) {
 				t.Errorf("%s: %v, want a closed connection", c.name, err)
 			}
 		})
+	}
+}
+
+// Whether a user may delete a group depends on whether the group's owner may still read its queue.
+func TestRefusalByOwnersDependsOnAllACLs(t *testing.T) {
+	w := newWorld(t)
+	w.allow("t")
+	w.broker.Isolation = &fakeContact{catchUp: func() { w.allow("t") }} // new rules, the same for the caller
+	var c call
+	c.renewRights(w.broker)
+	audit(&c.Request, &ownership.Refusal{Operation: kmsg.ACLOperationRead, Topic: "far"})
+	if !c.doubtsRefusal(t.Context(), w.broker) {
+		t.Error("the refusal is sent, although ACLs have changed")
 	}
 }
