@@ -141,6 +141,10 @@ func (m *listModel) step() {
 }
 
 func TestQueueRulesMatchAList(t *testing.T) {
+	steps := 500
+	if testing.Short() {
+		steps = 100
+	}
 	for seed := range 64 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := listModel{fixture: newRuledFixture(t, noRules()), random: rand.New(rand.NewPCG(uint64(seed), 1))}
@@ -153,7 +157,7 @@ func TestQueueRulesMatchAList(t *testing.T) {
 					set()
 				}
 			}
-			for range 500 {
+			for range steps {
 				m.step()
 			}
 		})

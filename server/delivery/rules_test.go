@@ -149,7 +149,10 @@ func TestBusyKeyGetsItsShareOfABulkFetch(t *testing.T) {
 
 // The records that are due lie behind more records than a window of runs could hold one by one.
 func TestDueRecordsBehindManyOthers(t *testing.T) {
-	const n = 1_100_000
+	n := 1_100_000
+	if testing.Short() {
+		n = 110_000
+	}
 	for name, begin := range map[string]func(*fixture){
 		"delayed": func(f *fixture) { f.many(n, withHeader(message("", ""), DelayHeader, "60000")) },
 		"of a busy key": func(f *fixture) {

@@ -9,6 +9,10 @@ import (
 // Adopt changes no state, however far the replica is behind and wherever it has cut its chunks.
 // When the replica has caught up, the Leader has no chunk of its own.
 func TestAdopt(t *testing.T) {
+	rounds := int64(10)
+	if testing.Short() {
+		rounds = 2
+	}
 	for name, first := range map[string]int{"small chunks": 500, "large chunks": manyDelays - 500} {
 		t.Run(name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
@@ -23,7 +27,7 @@ func TestAdopt(t *testing.T) {
 			l := NewLeader(replica)
 			replica.Apply(delay(l, first))
 			var behind []Change
-			for round := range int64(10) {
+			for round := range rounds {
 				for range 20 {
 					o := l.End() - 1 - Offset(random.IntN(400))
 					behind = append(behind, delay(l, random.IntN(50)), l.Skip([]Range{{o, o + Offset(random.IntN(40))}}))

@@ -87,7 +87,11 @@ func (f *fixture) replay(c consumer, from, to log.Offset) (trips int) {
 // overlap all the same.
 func TestAReplayFromADistantStoreOverlapsItsRequests(t *testing.T) {
 	const chunks = 128
-	for _, chunksEach := range []int{1, 4, 64} {
+	sizes := []int{1, 4, 64} // of a segment, in chunks
+	if testing.Short() {
+		sizes = []int{4}
+	}
+	for _, chunksEach := range sizes {
 		runWith(t, chunks/chunksEach, chunksEach, 128<<20, func(f *fixture) {
 			f.distant()
 			for partition, maxBytes := range []int{1, 1 << 20, 50 << 20} {
