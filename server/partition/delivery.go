@@ -35,7 +35,7 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 		Topic: p.Topic, TopicID: p.ID.Topic, Partition: p.ID.Partition, Log: deliveryLog{p},
 		IsQueue: p.IsQueue, Delay: func() time.Duration { return milliseconds(p.config.Load().DelayMs) },
 		GroupConfig:   func(group string) delivery.GroupConfig { return m.groupConfig(p, group) },
-		ConfigVersion: func() uint64 { return m.imageForGroups(p).Version + p.configured.Load() },
+		ConfigVersion: func() uint64 { return p.image().Version + p.configured.Load() },
 		WriteDeadLetters: func(ctx context.Context, topic string, records []batch.Record) (int, error) {
 			return m.DeadLetters.WriteDeadLetters(ctx, topic, p.TopicPartition(), records)
 		},
@@ -50,20 +50,10 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 	})
 }
 
-// imageForGroups returns the metadata with the settings and the rights of a partition's share groups.
-func (m *Manager) imageForGroups(p *Partition) *cluster.Image {
-	if m.Latest != nil {
-		if latest := m.Latest(); latest.Topics[p.ID.Topic] != nil { // otherwise its name may be another topic's
-			return latest
-		}
-	}
-	return p.image()
-}
-
 // groupConfig returns the settings of a share group for a partition, in the form that package
 // delivery needs.
 func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
-	image := m.imageForGroups(p)
+	image := p.image()
 	c := p.resolver.ShareConfig(image, group, p.IsQueue())
 	config := delivery.GroupConfig{
 		Policy: share.Policy{

@@ -68,8 +68,8 @@ type ManagerConfig struct {
 	OnLeadership func(raft.GroupID, raft.Leadership)
 	// Verdict returns the broker's rights for a share group on a topic. Nil: it has all.
 	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
-	// Latest returns the node's newest metadata, by which share groups are then configured. Sync may be
-	// seconds behind while it opens replicas, and a revoked right must end at once.
+	// Latest returns the node's newest metadata. Sync may be seconds behind while it opens replicas, but
+	// the rights and configs of share groups must apply at once.
 	Latest func() *cluster.Image
 	// Bounds has the limits on the memory of partitions, and learns of refusals.
 	Bounds *bounds.Guard

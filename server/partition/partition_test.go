@@ -31,6 +31,7 @@ type fixture struct {
 	host    *raft.Host
 	manager *Manager
 	image   *cluster.Image
+	latest  atomic.Pointer[cluster.Image] // ahead of Sync, if it has the topic
 	mu      sync.Mutex
 	now     time.Time
 	space   atomic.Uint32 // the raft.Space of its disk
@@ -49,6 +50,7 @@ func newFixture(t testing.TB, configs map[string]string) *fixture {
 	}
 	image.Topics[topic.ID], image.TopicsByName[topic.Name] = topic, topic
 	f.image = image
+	f.latest.Store(cluster.NewImage())
 	f.start()
 	t.Cleanup(f.stop)
 	return f
@@ -79,7 +81,7 @@ func (f *fixture) start() {
 	f.host = host
 	f.manager, err = NewManager(ManagerConfig{
 		Node: 1, Dir: "data", FS: f.fs, Syncer: raft.NewSyncer(4), Host: host, Resolver: cluster.NewResolver(&c),
-		Logger: slog.New(slog.DiscardHandler), Now: f.clock, RetentionCheck: time.Minute,
+		Logger: slog.New(slog.DiscardHandler), Now: f.clock, RetentionCheck: time.Minute, Latest: f.latest.Load,
 	})
 	if err != nil {
 		f.t.Fatal(err)

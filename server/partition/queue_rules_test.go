@@ -13,12 +13,11 @@ func TestRaisedLevelEnablesTheRulesBeforeSync(t *testing.T) {
 	f := newQueue(t, map[string]string{}, nil)
 	raised := *f.image
 	raised.Version, raised.Features = raised.Version+1, map[string]int16{cluster.FeatureQueue: cluster.RoutingLevel}
-	m := &Manager{ManagerConfig: f.manager.ManagerConfig}
-	if m.groupConfig(f.partition(), "g").Queue.Enabled {
+	if f.manager.groupConfig(f.partition(), "g").Queue.Enabled {
 		t.Fatal("the rules apply below their level")
 	}
-	m.Latest = func() *cluster.Image { return &raised }
-	if !m.groupConfig(f.partition(), "g").Queue.Enabled {
+	f.latest.Store(&raised)
+	if !f.manager.groupConfig(f.partition(), "g").Queue.Enabled {
 		t.Error("the rules do not apply at their level")
 	}
 }

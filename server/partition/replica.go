@@ -114,14 +114,24 @@ func (m *Manager) newPartition(r *localReplica, t *cluster.Topic, config cluster
 		Topic: t.Name, ID: r.id, now: m.Now, queueSegment: m.queueSegment(),
 		plog: r.plog, verifying: map[int64]*Verification{}, slots: m.slots, accounts: m.openAccounts(t.Name),
 		decisionApplied: m.cleaner.decisionApplied, reclaimDue: m.cleaner.reclaimDue,
-		logger: m.Logger, image: m.image.Load, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
-		warnings: &m.warnings,
+		logger: m.Logger, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
+		warnings: &m.warnings, image: func() *cluster.Image { return m.imageFor(r.id.Topic) },
 	}
 	p.life, p.end = context.WithCancel(context.Background())
 	p.SetConfig(config)
 	p.machine = newMachine(p)
 	p.delivery = m.newDelivery(p)
 	return p
+}
+
+// imageFor returns the metadata that a topic's partitions go by. It does not wait for Sync.
+func (m *Manager) imageFor(topic cluster.TopicID) *cluster.Image {
+	if m.Latest != nil {
+		if latest := m.Latest(); latest.Topics[topic] != nil { // otherwise its name may be another topic's
+			return latest
+		}
+	}
+	return m.image.Load()
 }
 
 // observed is a state machine that first tells onLeadership about leadership changes.

@@ -1,0 +1,54 @@
+package partition
+
+import (
+	"testing"
+
+	"balsa/server/cluster"
+	"balsa/server/internal/owner"
+	"balsa/server/share"
+)
+
+// configureAheadOfSync gives the node metadata with a config of group g. The manager's Sync lags.
+func (f *fixture) configureAheadOfSync(name, value string) {
+	image := *f.image
+	image.Version++
+	image.GroupConfigs = map[string]map[string]string{"g": {name: value}}
+	f.latest.Store(&image)
+}
+
+func TestRevokedRightDoesNotWaitForSync(t *testing.T) {
+	f := newFixture(t, nil)
+	revoked := *f.image
+	revoked.Version++
+	m := &Manager{ManagerConfig: f.manager.ManagerConfig}
+	m.Verdict = func(image *cluster.Image, _, _ string) owner.Verdict {
+		return owner.Verdict{Dormant: image == &revoked}
+	}
+	engine := m.newDelivery(f.partition())
+	before := engine.ConfigVersion()
+	f.latest.Store(&revoked)
+	if engine.ConfigVersion() == before || !engine.GroupConfig("g").Verdict.Dormant {
+		t.Error("the group keeps its right until the next Sync")
+	}
+}
+
+func TestStartOfAGroupDoesNotWaitForSync(t *testing.T) {
+	f := newFixture(t, nil)
+	f.put("key", "value")
+	f.configureAheadOfSync("share.auto.offset.reset", "earliest")
+	p := f.partition()
+	f.must(p.ShareInitialize(t.Context(), "g", share.Epoch{Shard: 1, Term: 1, Number: 1}))
+	if depths := p.Delivery().Depths(); len(depths) != 1 || depths[0].Waiting != 1 {
+		t.Errorf("got %+v, want one waiting record", depths)
+	}
+}
+
+func TestPlacementDoesNotWaitForSync(t *testing.T) {
+	f := newFixture(t, nil)
+	p := f.partition()
+	f.must(p.ShareInitialize(t.Context(), "g", share.Epoch{Shard: 1, Term: 1, Number: 1}))
+	f.configureAheadOfSync("share.ordering", cluster.OrderingKey)
+	if !p.placementAt(f.clock()).keys {
+		t.Error("keys may go to any partition until the next Sync")
+	}
+}
