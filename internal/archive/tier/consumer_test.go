@@ -101,9 +101,12 @@ func TestTheLastEpochEndsAtTheLogEndAlthoughTheDiskHasNoEntry(t *testing.T) {
 	plog := f.Leader().Log
 	_, err := plog.RollDrained(plog.NextOffset(), 0)
 	f.Must(err)
-	f.Trim()
-	if _, err := plog.TrimPrefix(plog.NextOffset(), plog.LastIndex()); err != nil || len(plog.Epochs()) > 0 {
-		t.Fatalf("the disk has the epochs %v: %v", plog.Epochs(), err)
+	// Raft answers the new leader's barrier before it counts it as applied, so a checkpoint may lack it.
+	for deadline := time.Now().Add(time.Minute); len(plog.Epochs()) > 0; {
+		f.Trim()
+		if _, err := plog.TrimPrefix(plog.NextOffset(), plog.LastIndex()); err != nil || time.Now().After(deadline) {
+			t.Fatalf("the disk has the epochs %v: %v", plog.Epochs(), err)
+		}
 	}
 	if epoch, end, err := f.Partition().EpochEnd(-1, last); epoch != last || end != plog.NextOffset() || err != nil {
 		t.Errorf("epoch %d ends at %d: %v; want epoch %d and offset %d", epoch, end, err, last, plog.NextOffset())
