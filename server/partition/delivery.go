@@ -142,7 +142,9 @@ func (p *Partition) ShareInitialize(ctx context.Context, group string, epoch sha
 // initialShareStart returns the offset at which a new group starts, as share.auto.offset.reset
 // says.
 func (p *Partition) initialShareStart(group string) (log.Offset, error) {
-	c := p.resolver.ShareConfig(p.image(), group, p.IsQueue())
+	image := p.image()
+	queue := p.IsQueue() || p.resolver.IsQueue(image, p.Topic) // the first lags until Sync
+	c := p.resolver.ShareConfig(image, group, queue)
 	start, end := p.logStartOffset(), p.highWatermark()
 	if c.ReadCommitted {
 		end = min(end, p.lastStableOffset())

@@ -52,3 +52,15 @@ func TestPlacementDoesNotWaitForSync(t *testing.T) {
 		t.Error("keys may go to any partition until the next Sync")
 	}
 }
+
+// A queue would delete the records that its only group has skipped.
+func TestStartInANewQueueDoesNotWaitForSync(t *testing.T) {
+	f := newFixture(t, nil)
+	f.put("key", "value")
+	f.latest.Store(f.image.Apply(f.image.Version+1, []cluster.Record{
+		cluster.ConfigChanged{Scope: cluster.ScopeTopic, Topic: topicID, Key: "cleanup.policy", Value: new("ack")},
+	}))
+	if start, err := f.partition().initialShareStart("g"); start != 0 || err != nil {
+		t.Errorf("the group starts at %d: %v; want 0", start, err)
+	}
+}
