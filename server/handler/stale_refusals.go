@@ -13,7 +13,7 @@ import (
 // sends such an answer. If that fails, or the credentials or ACLs behind the answer have changed, it
 // closes the connection, and the client tries again.
 
-// doubtsRefusal says whether the latest ACLs might allow what the request was refused.
+// doubtsRefusal says whether the latest ACLs might allow a refused request.
 func (c *call) doubtsRefusal(ctx context.Context, b *Broker) bool {
 	if len(c.Rights.Refused()) == 0 || b.Isolation == nil {
 		return false
