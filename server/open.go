@@ -154,6 +154,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		OnLeadership:      s.leadershipChanged,
 		Verdict:           s.guard.verdict,
 		Latest:            s.machine.Image,
+		Stale:             s.staleMetadata,
 		Bounds:            s.bounds,
 		Archive:           s.archive.Cache(),
 		Restore:           s.archive.RestoreTopic,
@@ -223,6 +224,9 @@ func (s *Server) control(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 
 // recentMetadata is leadership.Contact.Recent.
 func (s *Server) recentMetadata(ctx context.Context) error { return s.leaders.Contact.Recent(ctx) }
+
+// staleMetadata says whether the node may have missed changes of the metadata.
+func (s *Server) staleMetadata() bool { return !s.isReady() || s.leaders.Contact.Stale() }
 
 // leadershipChanged tells the rest of the node that a local replica has another leader.
 func (s *Server) leadershipChanged(id raft.GroupID, l raft.Leadership) {

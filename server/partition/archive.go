@@ -148,12 +148,15 @@ func (p *Partition) outgrownByArchive() bool {
 }
 
 func (p *Partition) archiveView() replica.View {
-	c := p.config.Load()
+	c, current := p.config.Load(), false
+	if c.DeleteArchived {
+		c, current = p.currentConfig()
+	}
 	return replica.View{
 		Catalog: p.archived(), LogStart: p.logStartOffset(), Stable: p.lastStableOffset(),
 		Dropped: p.compactionState().ripe, // no decision drops more
 		Policy: replica.Policy{
-			Tiered: c.Tiered, CopyDisabled: c.CopyDisabled, DeleteArchived: c.DeleteArchived,
+			Tiered: c.Tiered, CopyDisabled: c.CopyDisabled, DeleteArchived: current && c.DeleteArchived,
 			Compacted: c.CleanupCompact || p.outgrownByArchive(),
 			LocalAge:  milliseconds(c.LocalRetentionMs), LocalBytes: c.LocalRetentionBytes, DeleteDelay: milliseconds(c.FileDeleteDelayMs),
 		},

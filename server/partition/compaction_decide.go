@@ -29,9 +29,9 @@ type cleanedBy func(ctx context.Context, node raft.NodeID, id raft.GroupID) (log
 // cleanup.policy=compact and enough of the log is dirty. It waits until this replica has carried
 // out the previous decision. It also proposes snapshots of share groups.
 func (p *Partition) decideCompaction(ctx context.Context, now time.Time, ask cleanedBy) error {
-	c := p.config.Load()
+	c, current := p.currentConfig()
 	g, l, err := p.leader(-1)
-	if !c.CleanupCompact || err != nil || !p.decisionSettled() {
+	if !current || !c.CleanupCompact || err != nil || !p.decisionSettled() {
 		return nil //nolint:nilerr // only the leader decides
 	}
 	p.delivery.ProposeSnapshots(minShareUpdates)

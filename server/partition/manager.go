@@ -39,7 +39,7 @@ type Shards interface {
 }
 
 // ManagerConfig configures a Manager. All fields but OpenFiles, Journal, Budget, Call,
-// QueueSegmentBytes, OnLeadership, Verdict, Latest, Bounds, Archive and Restore are required.
+// QueueSegmentBytes, OnLeadership, Verdict, Latest, Stale, Bounds, Archive and Restore are required.
 type ManagerConfig struct {
 	Node           raft.NodeID
 	Dir            string // the data directory
@@ -71,6 +71,9 @@ type ManagerConfig struct {
 	// Latest returns the node's newest metadata. Sync may be seconds behind while it opens replicas, but
 	// the rights and configs of share groups must apply at once.
 	Latest func() *cluster.Image
+	// Stale says whether even Latest may be outdated, as after a start or an isolation. Meanwhile
+	// leaders make no decisions about retention and compaction, and keep acknowledged records.
+	Stale func() bool
 	// Bounds has the limits on the memory of partitions, and learns of refusals.
 	Bounds *bounds.Guard
 	// Archive reads archived segments. Nil: this node has no archive.
@@ -111,7 +114,8 @@ type Manager struct {
 	suspects      suspects
 	removalFailed atomic.Bool // data of a replica that is not assigned may be left: see retryRemovals
 
-	caughtUp atomic.Bool // see CaughtUp
+	caughtUp   atomic.Bool   // see CaughtUp
+	configured atomic.Uint64 // the version of the metadata whose topic configs all replicas have
 }
 
 const (
@@ -272,7 +276,7 @@ func (m *Manager) sweep(r *localReplica, expiry int64, retention bool) error {
 	if r.partition == nil {
 		return r.plog.Tick(m.Now())
 	}
-	if err := r.partition.sweep(m.Now(), expiry); err != nil || !retention {
+	if err := r.partition.sweep(m.Now(), expiry); err != nil || !retention && !r.partition.retentionDue {
 		return err
 	}
 	return r.partition.retain(m.Now())

@@ -39,6 +39,8 @@ type Partition struct {
 	recompress atomic.Pointer[batch.Recompressor]
 	slots      chan struct{}
 
+	currentConfig func() (*cluster.TopicConfig, bool) // see Manager.currentConfig
+
 	hw       atomic.Int64 // high watermark: the offset after the last committed record
 	lso      atomic.Int64 // first offset of the oldest open transaction, else the high watermark
 	logStart atomic.Int64
@@ -61,7 +63,9 @@ type Partition struct {
 	reclaimWanted atomic.Bool     // see wakeReclaim
 	reclaimer     reclaimDecider
 
-	seen log.Index // the end of the log at the last sweep; used by the Manager's goroutine only
+	// Only the Manager's goroutine uses these.
+	seen         log.Index // the end of the log at the last sweep
+	retentionDue bool      // the last check had a stale config, so the next sweep repeats it
 
 	// mu is held from the check of a batch or marker to its proposal, so that they are proposed in
 	// the order in which they were checked. It guards the fields below.

@@ -32,6 +32,7 @@ type fixture struct {
 	manager *Manager
 	image   *cluster.Image
 	latest  atomic.Pointer[cluster.Image] // ahead of Sync, if it has the topic
+	stale   atomic.Bool
 	mu      sync.Mutex
 	now     time.Time
 	space   atomic.Uint32 // the raft.Space of its disk
@@ -82,6 +83,7 @@ func (f *fixture) start() {
 	f.manager, err = NewManager(ManagerConfig{
 		Node: 1, Dir: "data", FS: f.fs, Syncer: raft.NewSyncer(4), Host: host, Resolver: cluster.NewResolver(&c),
 		Logger: slog.New(slog.DiscardHandler), Now: f.clock, RetentionCheck: time.Minute, Latest: f.latest.Load,
+		Stale: f.stale.Load,
 	})
 	if err != nil {
 		f.t.Fatal(err)

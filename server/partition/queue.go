@@ -88,6 +88,9 @@ func (p *Partition) Reclaimable() (r Reclaimable, ok bool) {
 // records for later workers. ReclaimQueue does not wait: if the proposal fails, the next call
 // proposes again.
 func (p *Partition) ReclaimQueue(r Reclaimable, committed log.Offset) {
+	if c, current := p.currentConfig(); !current || !c.CleanupAck {
+		committed = 0 // the topic may have become a stream, which needs all records
+	}
 	g := p.group.Load()
 	starts := p.delivery.Starts()
 	if g != nil && r.decides {
@@ -116,8 +119,8 @@ func (p *Partition) proposeStart(g *raft.Group, epoch log.Epoch, to log.Offset) 
 // written. Only one goroutine may call it.
 func (p *Partition) ExpireQueue() {
 	g, l, err := p.leader(-1)
-	c := p.config.Load()
-	if err != nil || !c.CleanupAck || !c.CleanupDelete {
+	c, current := p.currentConfig()
+	if err != nil || !current || !c.CleanupAck || !c.CleanupDelete {
 		return
 	}
 	excess := p.retentionPoint(-1, c.RetentionBytes, p.now())

@@ -119,6 +119,7 @@ func (m *Manager) newPartition(r *localReplica, t *cluster.Topic, config cluster
 	}
 	p.life, p.end = context.WithCancel(context.Background())
 	p.SetConfig(config)
+	p.currentConfig = func() (*cluster.TopicConfig, bool) { return m.currentConfig(p) }
 	p.machine = newMachine(p)
 	p.delivery = m.newDelivery(p)
 	return p

@@ -87,8 +87,9 @@ func (p *Partition) sweep(now time.Time, idleSweeps int64) error {
 // retain applies retention.ms and retention.bytes. Every replica rolls an old active segment here
 // and not on append, so a short retention costs one roll for each check at most.
 func (p *Partition) retain(now time.Time) error {
-	c := p.config.Load()
-	if !c.CleanupDelete || c.CleanupAck { // for queues see ExpireQueue
+	c, current := p.currentConfig()
+	p.retentionDue = !current
+	if !current || !c.CleanupDelete || c.CleanupAck { // for queues see ExpireQueue
 		return nil
 	}
 	if c.RetentionMs < 0 {

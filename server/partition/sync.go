@@ -56,6 +56,7 @@ func (m *Manager) follow(image *cluster.Image) (looked int) {
 			looked += len(t.Partitions)
 		}
 	}
+	m.configured.Store(image.Version)
 	m.openAll(image, missing)
 	return looked
 }

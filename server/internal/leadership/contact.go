@@ -54,6 +54,7 @@ type Contact struct {
 	confirmed uint64        // the last round that succeeded
 
 	confirmedAt atomic.Pointer[time.Time] // when that round began
+	currentAt   atomic.Pointer[time.Time] // when the metadata last counted as current, see Stale
 }
 
 var _ kafkaerr.Isolation = (*Contact)(nil)
@@ -101,7 +102,8 @@ func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
 		is := isolated >= lastingChecks
 		switch was := c.lasting.Swap(is); {
 		case is && !was:
-			c.logger.Warn("this node is isolated: it hears no majority or no controller, and sends clients to the others")
+			c.logger.Warn("this node is isolated: it hears no majority or no controller. " +
+				"It sends clients to the others, and pauses retention and compaction")
 		case was && !is:
 			c.logger.Info("this node is no longer isolated")
 		}

@@ -118,6 +118,7 @@ func (v *View) Run(ctx context.Context, ready <-chan struct{}) {
 	wg.Go(func() { v.laggards.run(ctx, ready, v.Brokers, v.peers) })
 	wg.Go(func() { v.balancer.run(ctx) })
 	wg.Go(func() { v.Contact.run(ctx, ready) })
+	wg.Go(func() { v.Contact.watchStaleness(ctx, ready) })
 	wg.Go(func() { timers.Every(ctx, contactInterval, func() { v.Control.absences.check(v) }) })
 	wg.Go(func() { v.hearsay.run(ctx) })
 	wg.Wait()

@@ -1,0 +1,45 @@
+package leadership
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/raft"
+	"balsa/server/peer/peertest"
+)
+
+func TestStaleUntilConfirmed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := &peertest.Network{}
+		controller, n := newContactNode(t, network, 1), newContactNode(t, network, 3)
+		ready := make(chan struct{})
+		go n.watchStaleness(t.Context(), ready)
+		pause := func() { n.currentAt.Store(new(time.Now().Add(-time.Hour))) }
+		for _, step := range []struct {
+			name   string
+			change func()
+			stale  bool
+		}{
+			{"the node starts", func() {}, true},
+			{"it is ready", func() { close(ready) }, false},
+			{"it loses the controller", func() { n.silent = []raft.NodeID{1}; controller.apply(7) }, true},
+			{"it hears the controller, but lacks a change", func() { n.silent = nil }, true},
+			{"it has the change", func() { n.apply(7) }, false},
+			{"it was paused during a change", func() { controller.apply(8); pause() }, true},
+			{"it has that change", func() { n.apply(8) }, false},
+		} {
+			n.set(step.change)
+			time.Sleep(2 * controllerTimeout)
+			synctest.Wait()
+			if n.Stale() != step.stale {
+				t.Errorf("%s: stale is %t", step.name, n.Stale())
+			}
+		}
+		before := n.rounds.Load()
+		time.Sleep(time.Minute)
+		if more := n.rounds.Load() - before; more > 0 || n.Stale() {
+			t.Errorf("a node in contact asked the controller %d times; stale is %t", more, n.Stale())
+		}
+	})
+}
