@@ -60,13 +60,13 @@ install_node() { mkdir -p "$cache/node" && cp "$here"/node/package*.json "$cache
 install_go() { go build -C "$here/go" -o "$tmp/go-client" .; }
 
 # Many tests fail if a message takes 200 ms, and on a busy machine one fsync can take longer. So in a copy of the
-# tests, each timeout that fails a test is 25 times as long.
+# tests, each timeout that fails a test is 25 times as long. One test counts its polls instead.
 install_upstream() {
   local module=github.com/rabbitmq/amqp091-go source
   go mod download -C "$here/go" "$module" && source=$(go list -C "$here/go" -m -f '{{.Dir}}' "$module") || return
   cp -R "$source" "$tmp/amqp091-go" && chmod -R u+w "$tmp/amqp091-go" || return
-  sed -E '/case <-time\.After\(/ { N; /t\.Fatal|panic\(/ s/time\.After\(/&25 * /; }' "$source/integration_test.go" \
-    >"$tmp/amqp091-go/integration_test.go"
+  sed -E -e '/case <-time\.After\(/ { N; /t\.Fatal|panic\(/ s/time\.After\(/&25 * /; }' \
+    -e '/spin-get until/,/for i/ s/i < /&25 * /' "$source/integration_test.go" >"$tmp/amqp091-go/integration_test.go"
   go test -C "$tmp/amqp091-go" -c -vet=off -tags integration -o "$tmp/upstream.test"
 }
 
