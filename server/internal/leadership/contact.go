@@ -103,7 +103,7 @@ func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
 		switch was := c.lasting.Swap(is); {
 		case is && !was:
 			c.logger.Warn("this node is isolated: it hears no majority or no controller. " +
-				"It sends clients to the others, and pauses retention and compaction")
+				"It sends clients to the others")
 		case was && !is:
 			c.logger.Info("this node is no longer isolated")
 		}
@@ -146,7 +146,7 @@ const recentTime = time.Second
 // Recent is Confirm, unless a round has begun within recentTime. It is cheap enough for each
 // message. A broker that was paused or cut off does not go on with old bindings.
 func (c *Contact) Recent(ctx context.Context) error {
-	if at := c.confirmedAt.Load(); at != nil && time.Since(*at) < recentTime {
+	if isWithin(c.confirmedAt.Load(), recentTime) {
 		return nil
 	}
 	return c.Confirm(ctx)

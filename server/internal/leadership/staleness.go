@@ -4,31 +4,45 @@ import (
 	"context"
 	"time"
 
+	"balsa/internal/throttle"
 	"balsa/internal/timers"
 )
 
-// staleAfter is the longest gap in the contact with a controller that leaves the metadata trusted.
-const staleAfter = missedChecks * contactInterval
+const (
+	// staleAfter is how long the metadata counts as current without contact with a controller.
+	staleAfter = missedChecks * contactInterval
+	// confirmInterval is how often a node confirms its metadata while it hears a controller. Its
+	// replica of the metadata may be stuck all the same.
+	confirmInterval = 30 * time.Second
+	// staleWarning is how long the metadata may be stale before a warning is logged.
+	staleWarning = time.Minute
+)
 
 // Stale says whether the node may have missed changes of the metadata. That is so after its start, a
 // pause or an isolation, until a controller has confirmed its version. Stale does not wait.
-func (c *Contact) Stale() bool {
-	at := c.currentAt.Load()
-	return at == nil || time.Since(*at) > staleAfter
-}
+func (c *Contact) Stale() bool { return !isWithin(c.currentAt.Load(), staleAfter) }
 
-// watchStaleness updates Stale from the time when ready is closed until ctx ends. It sends nothing
-// while the contact lasts.
+// isWithin says whether at is set, and less than d ago.
+func isWithin(at *time.Time, d time.Duration) bool { return at != nil && time.Since(*at) < d }
+
+// watchStaleness updates Stale from the time when ready is closed until ctx ends.
 func (c *Contact) watchStaleness(ctx context.Context, ready <-chan struct{}) {
 	select {
 	case <-ready:
 	case <-ctx.Done():
 		return
 	}
+	var warning throttle.LogLine
 	check := func() {
 		began := time.Now()
-		if c.hearsMajority() && c.hearsController() && (!c.Stale() || c.Confirm(ctx) == nil) {
+		trusted := !c.Stale() && isWithin(c.confirmedAt.Load(), confirmInterval)
+		if c.hearsMajority() && c.hearsController() && (trusted || c.Confirm(ctx) == nil) {
 			c.currentAt.Store(&began)
+		}
+		if !c.Stale() {
+			warning = throttle.LogLine{}
+		} else if warning.Lasts(time.Now(), staleWarning) {
+			c.logger.Warn("retention and compaction are paused, because no controller confirms this node's metadata")
 		}
 	}
 	check()

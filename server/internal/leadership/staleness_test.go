@@ -1,6 +1,9 @@
 package leadership
 
 import (
+	"context"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,8 +41,26 @@ func TestStaleUntilConfirmed(t *testing.T) {
 		}
 		before := n.rounds.Load()
 		time.Sleep(time.Minute)
-		if more := n.rounds.Load() - before; more > 0 || n.Stale() {
+		if more := n.rounds.Load() - before; more > 2 || n.Stale() {
 			t.Errorf("a node in contact asked the controller %d times; stale is %t", more, n.Stale())
+		}
+	})
+}
+
+func TestStuckMetadataBecomesStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := &peertest.Network{}
+		controller, n := newContactNode(t, network, 1), newContactNode(t, network, 3)
+		var logged strings.Builder
+		n.logger = slog.New(slog.NewTextHandler(&logged, nil))
+		ready := make(chan struct{})
+		close(ready)
+		time.AfterFunc(time.Second, func() { controller.apply(7) })
+		ctx, cancel := context.WithTimeout(t.Context(), confirmInterval+2*staleWarning)
+		defer cancel()
+		n.watchStaleness(ctx, ready)
+		if !n.Stale() || !strings.Contains(logged.String(), "retention and compaction are paused") {
+			t.Errorf("stale is %t, and the log has %q", n.Stale(), logged.String())
 		}
 	})
 }
