@@ -114,6 +114,8 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 	if err != nil {
 		return err
 	}
+	// After leave, Close starts a goroutine that it does not wait for. Its last poll can block that goroutine.
+	defer client.AllowRebalance()
 	defer client.Close()
 	loop := consumeLoop{
 		client: client, out: out, print: print, progress: progress, group: c.Group != "",
