@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"balsa/log/batch"
 	"balsa/test/internal/history"
 )
 
@@ -65,16 +66,15 @@ type Space struct {
 	Needed  int // the records that are not proven to be garbage, the markers, and the recent entries
 	Records int // the number of these records
 	Segment int
-	// Largest is the largest segment that was rewritten. A replica that catches up appends many entries at
-	// once, so that one can exceed Segment.
-	Largest int
+	Epochs  int // the number of leader epochs that have entries
 }
 
 // Allowed returns the size that the replica may have. A segment is rewritten when about half of it
 // is garbage. Each record also needs a header, gaps around it, and changes in the groups' states.
+// A gap cannot span two leader epochs, so one stays for each of them.
 func (s Space) Allowed() int {
 	const perRecord, spareSegments = 150, 3
-	return (s.Needed+s.Records*perRecord)*5/2 + spareSegments*s.Segment + max(s.Largest-s.Segment, 0)
+	return (s.Needed+s.Records*perRecord+s.Epochs*batch.HeaderLen)*5/2 + spareSegments*s.Segment
 }
 
 // Check checks the space of the replica that an event names.

@@ -55,3 +55,13 @@ func TestSpace(t *testing.T) {
 		plant("the window has one", "", last, "8 w accept id=b group=h", "2 s send", "5 s send"),
 	)
 }
+
+func TestSpaceForLeaderEpochs(t *testing.T) {
+	for epochs, violations := range map[int]int{3: 1, 264: 0} {
+		var r Report
+		Space{Size: 20_000, Needed: 2000, Records: 4, Segment: 4096, Epochs: epochs}.Check(&history.Event{}, &r)
+		if len(r) != violations {
+			t.Errorf("%d epochs: got %v, want %d violations", epochs, r, violations)
+		}
+	}
+}

@@ -81,7 +81,7 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 			at := history.Event{
 				Client: n.name, Outcome: history.OK, Begin: now, End: now, Topic: t.Name, Partition: id.Partition,
 			}
-			rewritten, others, largest := n.batches(id)
+			rewritten, others := n.batches(id)
 			batches := slices.Concat(rewritten, others)
 			s.noteEntries(id, batches, now)
 			s.noteFreed(id, at, rewritten) // the others may have uncommitted gaps for repeated messages
@@ -92,9 +92,7 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 			if isGarbage == nil {
 				isGarbage = s.Env.Garbage(w, since)
 			}
-			found := s.measure(id, batches, since, isGarbage)
-			found.Largest = largest
-			s.judge(found, &at)
+			s.judge(s.measure(id, batches, since, isGarbage), &at)
 		}
 	}
 }
@@ -164,7 +162,9 @@ func (s *space) measure(
 	id raft.GroupID, batches []batch.Batch, since time.Duration, isGarbage func(*history.Event) bool,
 ) check.Space {
 	found := check.Space{Segment: plan.StayingSegmentBytes}
+	epochs := map[batch.Epoch]bool{}
 	for _, b := range batches {
+		epochs[b.Header().Epoch] = true
 		found.Size, found.Segment = found.Size+len(b), max(found.Segment, len(b))
 		switch h := b.Header(); {
 		case isGap(b):
@@ -180,12 +180,12 @@ func (s *space) measure(
 			}
 		}
 	}
+	found.Epochs = len(epochs)
 	return found
 }
 
-// batches returns the whole batches in the files of a replica: those of rewritten segments, and
-// others. largest is the size of the largest rewritten segment.
-func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch, largest int) {
+// batches returns the whole batches in the files of a replica: those of rewritten segments, and others.
+func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch) {
 	files, dir := n.disk.Files(), path.Join(partition.LogsDir, id.String())
 	names, _ := files.ReadDir(dir)
 	for _, name := range names {
@@ -195,7 +195,7 @@ func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch, larges
 		rest, _ := files.ReadFile(path.Join(dir, name))
 		into := &others
 		if hasGeneration(name) {
-			into, largest = &rewritten, max(largest, len(rest))
+			into = &rewritten
 		}
 		for {
 			h, err := batch.ParseHeader(rest)
@@ -208,7 +208,7 @@ func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch, larges
 			rest = rest[h.Length:]
 		}
 	}
-	return rewritten, others, largest
+	return rewritten, others
 }
 
 // hasGeneration reports whether a file belongs to a segment that was rewritten.
