@@ -150,10 +150,10 @@ func TestADamagedChunkDoesNotHideTheOthersOfItsRequest(t *testing.T) {
 
 func TestALongRequestThatMakesProgressIsNoProblem(t *testing.T) {
 	run(t, 0, 8<<20, func(f *fixture) {
-		f.must(f.cache.withSlot(f.Context(), "p", func(progress func()) error {
+		f.must(f.cache.withSlot(f.Context(), "p", func(progress func(last bool)) error {
 			for range 8 {
 				time.Sleep(slowRead / 2)
-				progress()
+				progress(false)
 			}
 			return nil
 		}))
@@ -216,6 +216,24 @@ func TestAFailedLoadIsTriedAgain(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnEarlierLoadDoesNotEndTheProblemOfTheNext(t *testing.T) {
+	run(t, 1, 8<<20, func(f *fixture) {
+		f.fs.Inject(vfs.Fail(vfs.OpWrite).Nth(1))
+		resume := make(chan struct{})
+		_, _ = f.cache.Read(&Request{
+			Partition: Partition{Folder: "f", Catalog: f.catalog},
+			Loaded:    func() { <-resume }, // holds up the goroutine that has loaded the table
+		})
+		synctest.Wait()
+		_, _, err := f.read(0)
+		close(resume)
+		synctest.Wait()
+		if problems := f.cache.config.Health.Problems(); err == nil || len(problems) != 1 {
+			f.Errorf("%v, problems %v", err, problems)
+		}
+	})
 }
 
 func TestASlowStoreIsAProblem(t *testing.T) {

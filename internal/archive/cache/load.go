@@ -98,11 +98,12 @@ func (c *Cache) start(w *want, now time.Time) *item {
 // items that are still missing have that error.
 func (c *Cache) load(w *want, n int) {
 	done := 0
-	err := c.withSlot(c.life, w.subject, func(progress func()) error {
+	err := c.withSlot(c.life, w.subject, func(progress func(last bool)) error {
 		err := w.load(c.life, n, func(loaded content) {
+			// Success is reported before the reader goes on. Otherwise it could hide a failure of its next load.
+			progress(done == n-1)
 			c.finish(&w.items[done], loaded, nil)
 			done++
-			progress()
 		})
 		if !errors.Is(err, errNoRoom) {
 			return err
@@ -142,14 +143,17 @@ const slowRead = 5 * time.Second
 var errSlow = fmt.Errorf("the store takes more than %v for a read", slowRead)
 
 // withSlot runs a request to the store when a slot is free, and reports the outcome. The request
-// calls progress after each chunk.
-func (c *Cache) withSlot(ctx context.Context, subject string, request func(progress func()) error) error {
+// calls progress after each chunk. With last set, that call already reports success.
+func (c *Cache) withSlot(ctx context.Context, subject string, request func(progress func(last bool)) error) error {
 	slow := time.AfterFunc(slowRead, func() { c.config.Health.Report(health.Read, subject, errSlow) })
 	var err error
 	select {
 	case c.slots <- struct{}{}:
-		err = request(func() {
-			if slow.Stop() {
+		err = request(func(last bool) {
+			switch inTime := slow.Stop(); {
+			case inTime && last:
+				c.config.Health.Report(health.Read, subject, nil)
+			case inTime:
 				slow.Reset(slowRead)
 			}
 		})

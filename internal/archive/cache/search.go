@@ -61,7 +61,7 @@ func (c *Cache) records(ctx context.Context, s *Search, segment *catalog.Segment
 	if !wanted(segment.MaxTimestamp) {
 		return nil
 	}
-	return c.withSlot(ctx, s.Name, func(progress func()) error {
+	return c.withSlot(ctx, s.Name, func(progress func(last bool)) error {
 		stored := c.stored(&s.Partition, segment)
 		table, err := stored.Table(ctx)
 		if err != nil {
@@ -80,7 +80,7 @@ func (c *Cache) records(ctx context.Context, s *Search, segment *catalog.Segment
 			if err != nil {
 				return err
 			}
-			progress()
+			progress(false)
 		}
 		return nil
 	})
