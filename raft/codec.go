@@ -1,8 +1,10 @@
 package raft
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	hraft "github.com/hashicorp/raft"
@@ -236,11 +238,15 @@ const (
 	beatRefused               // the follower has a later term
 	beatAccepted
 	beatAcceptedByJoiner
+	beatAcceptedNeedsAppend // see needsAppend
 )
 
+// needsAppend replaces LastLog in the answers to heartbeats, from when a replica opens until it
+// acknowledges an append. Releases that do not know this mark ignore that field.
+const needsAppend = math.MaxUint64
+
 // nextBeatResult takes the answer to the next heartbeat of a frame from d. Of its appendResponse it
-// reads only Success and the mark of a joiner, see asJoiner. That saves a look at the clock for the
-// term of each heartbeat.
+// skips the term, whose check would cost a look at the clock for each heartbeat.
 func nextBeatResult(d *wire.Decoder) beatResult {
 	if known := d.U8() != 0; !known {
 		return beatUnanswered
@@ -252,6 +258,8 @@ func nextBeatResult(d *wire.Decoder) beatResult {
 		return beatRefused
 	case resp[8+8+1] != 0:
 		return beatAcceptedByJoiner
+	case binary.BigEndian.Uint64(resp[8:]) == needsAppend:
+		return beatAcceptedNeedsAppend
 	}
 	return beatAccepted
 }

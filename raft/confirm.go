@@ -80,7 +80,8 @@ func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint
 	defer t.host.pool.Put(answer)
 	d := wire.Decoder{B: answer}
 	new(nodeStatus).Fields(d.Fields())
-	return nextBeatResult(&d) == beatAccepted
+	result := nextBeatResult(&d)
+	return result == beatAccepted || result == beatAcceptedNeedsAppend
 }
 
 // Barrier returns nil when this replica has committed an entry as leader, and applied all before

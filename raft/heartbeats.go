@@ -74,13 +74,20 @@ func (b beat) over() bool {
 	return b.follower.beatTerm.Load() != b.term || !b.group.leadsIn(b.term)
 }
 
-// askAgain makes the library send the follower an append, even if the group is idle. Only the answer
-// to an append tells it the follower's later term. Otherwise that follower would stay without a leader.
+// askAgain makes the library send the follower an append, even if the group is idle. Only an append
+// carries the commit index, and only its answer tells the library of a later term or of missing entries.
 func (b beat) askAgain() {
 	b.group.mu.Lock()
 	b.follower.acked = false
 	b.group.mu.Unlock()
 	b.group.idle.wake()
+}
+
+// ackedBefore reports whether the leader relies on an acknowledgement from before a time.
+func (b beat) ackedBefore(t time.Time) bool {
+	b.group.mu.Lock()
+	defer b.group.mu.Unlock()
+	return b.follower.acked && b.follower.ackedAt.Before(t)
 }
 
 // leadsIn reports whether this replica leads in a term.
@@ -195,6 +202,9 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 			b.askAgain()
 		case result == beatAcceptedByJoiner && !b.group.isLearner(h.peer.node):
 			b.follower.heardJoining.at.Store(&now)
+		case result == beatAcceptedNeedsAppend && b.ackedBefore(sent):
+			b.follower.heard.at.Store(&now)
+			b.askAgain() // the replica was opened again since that acknowledgement
 		case result != beatUnanswered:
 			b.follower.heard.at.Store(&now)
 		}
@@ -248,6 +258,9 @@ func (in *inbound) heartbeats(f frame) {
 		known := resp != nil
 		if known && answers[i].joins {
 			resp, _ = asJoiner(resp).(*hraft.AppendEntriesResponse)
+		}
+		if known && !answers[i].group.trans.hasAcked.Load() {
+			resp.LastLog = needsAppend
 		}
 		if body.Fields().Bool(&known); known {
 			(*appendResponse)(resp).Fields(body.Fields())

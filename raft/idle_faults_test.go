@@ -1,11 +1,14 @@
 package raft
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/log/vfs"
 )
 
 // idleGroup returns three nodes with a group that node 1 has led for a minute.
@@ -35,6 +38,45 @@ func TestIdleLeaderLearnsOfALaterTerm(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A replica that is opened again, as after a disk error, starts from its last checkpoint. It may also
+// have lost entries that were not flushed. The link between the nodes stays up meanwhile.
+func TestIdleLeaderUpdatesAReopenedReplica(t *testing.T) {
+	for name, lost := range map[string]int{"it lacks the commit index": 0, "it lacks entries": 3} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, _ := newStoppedBubbleCluster(t, 3, everyAppend, Timing{})
+				defer c.stop()
+				disks := map[*testNode]*vfs.Mem{}
+				for _, n := range c.nodes {
+					disks[n] = vfs.NewMem()
+					n.fs = disks[n]
+					n.start()
+				}
+				want, n := c.write("a", 3), c.follower()
+				c.same(want)
+				disk := disks[n].Crash(1)
+				want = append(want, c.write("b", lost)...)
+				time.Sleep(time.Minute)
+
+				if err := errors.Join(n.group.Close(), n.plog.Close()); err != nil {
+					t.Fatal(err)
+				}
+				n.fs = disk
+				n.open()
+				c.same(want)
+
+				time.Sleep(time.Minute)
+				idle := &c.leader().group.trans.idle
+				resting := idle.awake.Load()
+				time.Sleep(time.Minute)
+				if resting == nil || idle.awake.Load() != resting {
+					t.Error("the group does not become quiescent again")
+				}
+			})
+		})
+	}
 }
 
 // A follower that has everything is not behind just because its link is new. A silent one is.

@@ -215,6 +215,9 @@ func (in *inbound) append(ctx context.Context, f frame) {
 		in.respond(f, nil, err)
 		return
 	}
+	if r.Success {
+		group.trans.hasAcked.Store(true)
+	}
 	in.respond(f, encodeAppendResponse(nil, r), nil)
 }
 

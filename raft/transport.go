@@ -44,6 +44,8 @@ type groupTransport struct {
 	brake    brake
 	// askedVotes counts the requests for votes that wait for their answers.
 	askedVotes atomic.Int32
+	// hasAcked is set once this replica has acknowledged an append, see needsAppend.
+	hasAcked atomic.Bool
 
 	mu        sync.Mutex
 	followers map[NodeID]*followerState
