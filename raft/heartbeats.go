@@ -78,7 +78,7 @@ func (b beat) over() bool {
 // carries the commit index, and only its answer tells the library of a later term or of missing entries.
 func (b beat) askAgain() {
 	b.group.mu.Lock()
-	b.follower.acked = false
+	b.follower.acked, b.follower.catchUp = false, catchUp{}
 	b.group.mu.Unlock()
 	b.group.idle.wake()
 }

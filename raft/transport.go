@@ -307,6 +307,9 @@ func (t *groupTransport) remember(n NodeID, s *session, req *hraft.AppendEntries
 		// that replicates now may be quiescent, and must ask once more.
 		t.idle.wake()
 	}
+	if f.ackedIn(req.Term) && !resp.Success {
+		f.catchUp = catchUp{} // the follower may have lost entries that it had acknowledged
+	}
 	f.ackSession, f.acked = s, resp.Success
 	if resp.Success {
 		f.ackedAt = at
