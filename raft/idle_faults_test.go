@@ -81,25 +81,27 @@ func TestIdleLeaderUpdatesAReopenedReplica(t *testing.T) {
 
 func TestFollowerThatLostEntriesMustCatchUpAgain(t *testing.T) {
 	for _, noticedBy := range []string{"heartbeat", "append"} {
-		synctest.Test(t, func(t *testing.T) {
-			f := idleGroup(t)
-			leader, link := f.nodes[1].group(0), f.nodes[1].peer(2).current()
-			trans, term := leader.trans, leader.raft.CurrentTerm()
-			answer := func(upTo uint64, success bool) (caughtUp bool) {
-				req := &hraft.AppendEntriesRequest{Term: term, PrevLogEntry: upTo, PrevLogTerm: term}
-				trans.remember(2, link, req, &hraft.AppendEntriesResponse{Term: term, Success: success}, time.Now())
-				return trans.caughtUp(2)
-			}
-			synctest.Wait()
-			end := trans.lastIndex()
-			if noticedBy == "heartbeat" {
-				beat{group: trans, follower: trans.followers[2]}.askAgain()
-			} else {
-				answer(end, false)
-			}
-			if early, finally := answer(end-1, true), answer(end, true); early || !finally {
-				t.Errorf("%s: caught up before the last entry: %v, with it: %v", noticedBy, early, finally)
-			}
+		t.Run(noticedBy, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := idleGroup(t)
+				leader, link := f.nodes[1].group(0), f.nodes[1].peer(2).current()
+				trans, term := leader.trans, leader.raft.CurrentTerm()
+				answer := func(upTo uint64, success bool) (caughtUp bool) {
+					req := &hraft.AppendEntriesRequest{Term: term, PrevLogEntry: upTo, PrevLogTerm: term}
+					trans.remember(2, link, req, &hraft.AppendEntriesResponse{Term: term, Success: success}, time.Now())
+					return trans.caughtUp(2)
+				}
+				synctest.Wait()
+				end := trans.lastIndex()
+				if noticedBy == "heartbeat" {
+					beat{group: trans, follower: trans.followers[2]}.askAgain()
+				} else {
+					answer(end, false)
+				}
+				if early, finally := answer(end-1, true), answer(end, true); early || !finally {
+					t.Errorf("caught up before the last entry: %v, with it: %v", early, finally)
+				}
+			})
 		})
 	}
 }

@@ -30,7 +30,7 @@ func TestFreedRecords(t *testing.T) {
 }
 
 func TestSpace(t *testing.T) {
-	// The replica has both records of 10 kB at 20 s. It must have freed what was garbage at 10 s.
+	// The replica has both records of 10 kB at 20 s. Records that were garbage at 10 s must be gone.
 	check := func(events []*history.Event, r *Report) {
 		isGarbage := Queue{Groups: map[string][]string{"g": nil, "h": nil}}.Garbage(events, 10*time.Second, 5*time.Second)
 		found := Space{Size: 20_000, Segment: 1000}
