@@ -56,15 +56,16 @@ func (t *groupTransport) brakeIfClosed(err error) error {
 	return err
 }
 
-// brakedLogs is a log store whose failed reads pass a brake.
+// brakedLogs is a log store whose failed reads pass a brake. All reads fail once gate is closed.
 type brakedLogs struct {
 	hraft.LogStore
+	gate  *readGate
 	brake *brake
 }
 
 // GetLog implements hraft.LogStore. A missing entry is no failure: the library sends a snapshot.
 func (s brakedLogs) GetLog(index uint64, l *hraft.Log) error {
-	err := s.LogStore.GetLog(index, l)
+	err := s.gate.getLog(s.LogStore, index, l)
 	if err != nil && !errors.Is(err, hraft.ErrLogNotFound) {
 		s.brake.failed()
 	}

@@ -31,7 +31,9 @@ func shutdownChannel(f hraft.Future) reflect.Value {
 // stopLibrary shuts the library down, waits for its goroutines, and then ends its futures.
 func (g *Group) stopLibrary() error {
 	defer close(g.stopped)
-	return g.raft.Shutdown().Error()
+	err := g.raft.Shutdown().Error()
+	g.reads.close() // not earlier: the library's main goroutine panics if it cannot read an entry
+	return err
 }
 
 // await waits for a future of the library, until ctx ends or the replica begins to stop.

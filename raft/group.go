@@ -28,6 +28,7 @@ type Group struct {
 	raft   *hraft.Raft
 	trans  *groupTransport
 	fsm    hraft.FSM
+	reads  readGate
 	// plog, state and snaps are nil in the metadata group.
 	plog  *log.Log
 	state *replicaState

@@ -156,7 +156,7 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 	if store != nil {
 		store.storing = g.trans.idle.storing
 	}
-	logs, snaps = brakedLogs{logs, &g.trans.brake}, brakedSnapshots{snaps, &g.trans.brake}
+	logs, snaps = brakedLogs{logs, &g.reads, &g.trans.brake}, brakedSnapshots{snaps, &g.trans.brake}
 	g.votes = stable
 	conf.LocalID = hraft.ServerID(h.node.server())
 	conf.Logger = newHclog(g.logger)
