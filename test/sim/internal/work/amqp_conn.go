@@ -11,7 +11,6 @@ import (
 	"balsa/internal/amqp"
 	"balsa/internal/timers"
 	"balsa/test/internal/history"
-	"balsa/test/sim/internal/plan"
 )
 
 const (
@@ -24,6 +23,7 @@ const (
 // error it is closed, and err stays.
 type amqpConn struct {
 	client *Client
+	node   int32
 	socket net.Conn
 	stop   context.CancelFunc
 	inbox  chan incoming
@@ -48,10 +48,10 @@ var errDropped = errors.New("the client has dropped the connection")
 // dialAMQP connects to any node, and opens a channel. The caller calls drop.
 func (c *Client) dialAMQP() *amqpConn {
 	life, stop := context.WithCancel(c.Ctx)
-	conn := &amqpConn{client: c, stop: stop, inbox: make(chan incoming, 32)}
+	node := pick(c.Cluster.Nodes()...)
+	conn := &amqpConn{client: c, node: node.ID, stop: stop, inbox: make(chan incoming, 32)}
 	ctx, cancel := context.WithTimeout(life, 2*time.Second)
 	defer cancel()
-	node := pick(c.Cluster.Nodes()...)
 	if conn.socket, conn.err = c.dial(ctx, "tcp", node.AMQP); conn.err != nil {
 		return conn
 	}
@@ -204,7 +204,7 @@ func (c *Client) sessions(session func(*amqpConn)) {
 		if conn.err == nil {
 			session(conn)
 			c.complain("session", conn.err)
-		} else if !c.Plan.Has(plan.AddNode) { // a new node does not listen at once
+		} else if int(conn.node) <= c.Plan.Nodes { // an added node does not listen at once
 			c.complain("connect", conn.err)
 		}
 		c.done(conn.err)
