@@ -50,6 +50,16 @@ func (c Claim) String() string {
 	return string(b)
 }
 
+// errDamagedClaim means that the claim's object is not JSON.
+var errDamagedClaim = errors.New("is damaged, or is not balsa's")
+
+func isJSON(b []byte) bool { return utf8.Valid(b) && json.Valid(b) }
+
+// isClaimLost reports whether an error of ReadClaim means that the object is missing or damaged.
+func isClaimLost(err error) bool {
+	return errors.Is(err, store.ErrNotFound) || errors.Is(err, errDamagedClaim)
+}
+
 // ReadClaim returns the claim of a store, and checks that the store's key is the archive's. Errors:
 // store.ErrNotFound if there is no claim, store.ErrSettings, and those of the store. The claim
 // becomes the store's anchor.
@@ -58,7 +68,11 @@ func ReadClaim(ctx context.Context, s *store.Opened) (c Claim, err error) {
 	if err != nil {
 		return c, err
 	}
-	if err := json.Unmarshal(bytes.TrimPrefix(b, []byte("\ufeff")), &c); err != nil || c.Cluster == "" {
+	if b = bytes.TrimPrefix(b, []byte("\ufeff")); !isJSON(b) {
+		return c, fmt.Errorf("%w: %s in %s %w: it must be JSON in UTF-8. Repair it, or choose another place",
+			store.ErrSettings, ClaimName, s.Location, errDamagedClaim)
+	}
+	if err := json.Unmarshal(b, &c); err != nil || c.Cluster == "" {
 		return c, fmt.Errorf("%w: %s in %s is not balsa's: choose another place",
 			store.ErrSettings, ClaimName, s.Location)
 	}
@@ -90,14 +104,14 @@ func (c Claim) checkReadable(s *store.Opened) error {
 		store.ErrSettings, s.Location, c.Key, s.Key)
 }
 
-// Write replaces the claim of a store. If the store changes its bytes, Write deletes it: the nodes
-// mend a missing claim, but take a changed one for another cluster's.
+// Write replaces the claim of a store. If the store changes its bytes, Write deletes it: without an
+// intact lease, a damaged claim would pass for another program's file.
 func (c Claim) Write(ctx context.Context, s *store.Opened) error {
 	if err := s.Plain.Put(ctx, ClaimName, bytes.NewReader(c.content()), int64(len(c.content()))); err != nil {
 		return err
 	}
 	stored, err := store.ReadAll(ctx, s.Plain, ClaimName, maxClaimBytes)
-	if err != nil || utf8.Valid(stored) && json.Valid(stored) { // another claim may have replaced it
+	if err != nil || isJSON(stored) { // another claim may have replaced it
 		return err
 	}
 	return errors.Join(fmt.Errorf("%w: the store has changed %s", store.ErrDamaged, ClaimName),

@@ -116,6 +116,43 @@ func TestAChangedClaimDoesNotStay(t *testing.T) {
 	})
 }
 
+func TestADamagedClaimIsRecoveredFromTheLeases(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.running()
+		intact := w.claim.String()
+		for pos := range len(intact) {
+			for _, damaged := range []string{intact[:pos], intact[:pos] + "\xff" + intact[pos+1:]} {
+				w.putClaim(damaged)
+				if c, lost, err := ReadOrRecoverClaim(w.Context(), n.opened); c != w.claim || !lost || err != nil {
+					w.Fatalf("with %q the claim is %v, lost %t: %v", damaged, c, lost, err)
+				}
+			}
+		}
+		if time.Sleep(renewInterval); n.State().Held {
+			w.Error("the node keeps its lease, so it never writes the claim again")
+		}
+	})
+}
+
+func TestAnotherProgramsFileIsNoDamagedClaim(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		checkRefused := func(n *node, content string) {
+			w.putClaim(content)
+			if _, lost, err := ReadOrRecoverClaim(w.Context(), n.opened); lost || !errors.Is(err, store.ErrSettings) {
+				w.Errorf("with %q: lost %t, %v", content, lost, err)
+			}
+		}
+		checkRefused(w.newNode("without a lease"), "kind: cluster")
+		w.putClaim(w.claim.String())
+		checkRefused(w.running(), `{"kind":"cluster"}`)
+	})
+}
+
+func (w *world) putClaim(content string) {
+	w.Helper()
+	w.must(w.memory.Put(w.Context(), ClaimName, strings.NewReader(content), int64(len(content))))
+}
+
 // refuseLease makes each write of node 1's lease fail.
 func (w *world) refuseLease() {
 	w.memory.Intercept(func(op storetest.Op, name string) (fault storetest.Fault) {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -126,19 +125,19 @@ func ReadAll(ctx context.Context, s *store.Opened) (leases []*Lease, lost []int3
 	return leases, lost, nil
 }
 
-// ReadOrRecoverClaim is ReadClaim, but takes the claim from the leases if the store has lost its
-// object. It then returns lost. The archive must have had a claim before.
+// ReadOrRecoverClaim is ReadClaim, but takes the claim from the leases if its object is missing or
+// damaged. It then returns lost. The archive must have had a claim before.
 func ReadOrRecoverClaim(ctx context.Context, s *store.Opened) (c Claim, lost bool, err error) {
-	c, missing := ReadClaim(ctx, s)
-	if !errors.Is(missing, store.ErrNotFound) {
-		return c, false, missing
+	c, claimErr := ReadClaim(ctx, s)
+	if !isClaimLost(claimErr) {
+		return c, false, claimErr
 	}
 	// A folder without its anchor answers no request. Here the leases prove that it is mounted.
 	s.Anchor("")
 	leases, _, err := ReadAll(ctx, s)
 	if err != nil || len(leases) == 0 {
 		s.Anchor(ClaimName)
-		return c, false, cmp.Or(err, missing)
+		return c, false, cmp.Or(err, claimErr)
 	}
 	c = latest(leases).Claim
 	return c, true, c.checkReadable(s)

@@ -3,12 +3,9 @@ package lease
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
-
-	"balsa/internal/archive/store"
 )
 
 // renewIf renews a lease that is held, if that is still needed after the wait for other renewals.
@@ -39,8 +36,9 @@ func (h *Holder) renewIf(ctx context.Context, needed func() bool, release bool) 
 	return nil
 }
 
-// checkStillHeld gives the lease up if the store has another claim, or another holder. Acquire then
-// finds out why. A lease that is missing or older is written again: the store has lost a write.
+// checkStillHeld gives the lease up if the claim is lost or replaced, or if the lease has another
+// holder. Acquire then finds out why. A lease that is missing or older is written again: the store
+// has lost a write.
 func (h *Holder) checkStillHeld(ctx context.Context) error {
 	var c Claim
 	var claimErr error
@@ -48,8 +46,7 @@ func (h *Holder) checkStillHeld(ctx context.Context) error {
 	reading.Go(func() { c, claimErr = ReadClaim(ctx, h.Store) })
 	l, err := h.read(ctx)
 	reading.Wait()
-	lost := claimErr == nil && c != h.claim || errors.Is(claimErr, store.ErrNotFound) ||
-		l != nil && !h.disk.knows(l.Version)
+	lost := claimErr == nil && c != h.claim || isClaimLost(claimErr) || l != nil && !h.disk.knows(l.Version)
 	if lost {
 		h.change(func(s *State) { s.Held = false })
 		return ErrNotHeld
