@@ -90,7 +90,7 @@ func (g *Group) leaderKnown(leader NodeID) {
 	case c == nil:
 	case leader == g.host.node:
 		c.wake()
-	case g.host.Alive(leader):
+	case g.host.hears(leader):
 		c.end()
 	}
 }
@@ -276,7 +276,7 @@ func (c *campaign) awaitMajority(ctx context.Context) bool {
 func (g *Group) majorityAlive(voters []NodeID) bool {
 	alive := 0
 	for _, v := range voters {
-		if g.host.Alive(v) {
+		if g.host.hears(v) {
 			alive++
 		}
 	}

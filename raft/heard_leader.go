@@ -19,7 +19,7 @@ func (g *Group) heardLeader() NodeID {
 		}
 	case hraft.Follower, hraft.Candidate: // a candidate that lost remains one, and follows the winner
 		l, heard := g.Leadership().Leader, g.lastHeard()
-		if l != NoNode && g.host.Alive(l) && g.leaderLost.before(heard) && time.Since(heard) < g.host.timing.Heartbeat {
+		if l != NoNode && g.host.hears(l) && g.leaderLost.before(heard) && time.Since(heard) < g.host.timing.Heartbeat {
 			return l
 		}
 	}

@@ -25,6 +25,7 @@ type heartbeats struct {
 
 	lastAnswer moment        // when the peer last answered a frame of heartbeats
 	lastSign   moment        // when it last showed that it works; not set while the link is down
+	resumed    moment        // when the last long silence of this session ended
 	answered   moment        // when the latest answered frame of this session left
 	draining   atomic.Bool   // the peer reported that it is stopping
 	space      atomic.Uint32 // the Space that the peer reported, see setSpace
@@ -104,6 +105,7 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	h.answered.clear()
+	h.resumed.clear()
 	h.lastAnswer.set()
 	h.lastSign.set()
 	defer h.lastSign.clear()
@@ -127,7 +129,7 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 		case <-ticker.C:
 		}
 		if responses.arrived(s, timing) && !silent && !h.lastAnswer.longAgo(probeTimeout) {
-			h.lastSign.set()
+			h.noteSign()
 		}
 		if watch.observe(interval, timing) && !silent && h.lastSign.longAgo(timing.silence()) {
 			silent = true
@@ -189,7 +191,7 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 		return
 	}
 	h.lastAnswer.set()
-	h.lastSign.set()
+	h.noteSign()
 	d := wire.Decoder{B: answer}
 	var status nodeStatus
 	status.Fields(d.Fields())
@@ -217,7 +219,7 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 // peer works but is late with whole frames, that time stands still: the delay says nothing about
 // one group.
 func (h *heartbeats) silenceOf(accepted time.Time) time.Duration {
-	if at := h.answered.at.Load(); at != nil && h.peer.host.Alive(h.peer.node) {
+	if at := h.answered.at.Load(); at != nil && h.hasRecentSign() {
 		return at.Sub(accepted)
 	}
 	return time.Since(accepted)

@@ -63,3 +63,28 @@ func TestLeaderStepsDownIfNewLinksAnswerNothing(t *testing.T) {
 		}
 	})
 }
+
+// A paused process reads answers long after they were sent. The peer may have died since.
+func TestOldAnswerDoesNotReviveAPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pair(t).nodes[1]
+		p := newPeer(n.Host, 2) // its loops do not run, as in a pause
+		c, _, err := p.dial(t.Context(), classControl, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.close()
+		h, s := &p.beats, &session{conns: [linkClasses]*conn{classControl: c}}
+		h.noteSign()
+		time.AfterFunc(n.timing.silence()+time.Second, c.readResponses)
+
+		h.exchange(t.Context(), s, nil)
+		if answered := h.lastAnswer.isSet(); !answered || h.alive() {
+			t.Errorf("answered: %t, alive: %t; want an answer that proves nothing", answered, h.alive())
+		}
+		h.exchange(t.Context(), s, nil)
+		if !h.alive() {
+			t.Error("the peer is not alive after a prompt answer")
+		}
+	})
+}

@@ -191,20 +191,6 @@ func (h *Host) Connect(node NodeID) {
 	h.running.Go(func() { p.run(h.ctx) })
 }
 
-// Alive reports whether node answered recently, see Timing.Heartbeat. This node is
-// always alive.
-func (h *Host) Alive(node NodeID) bool {
-	if node == h.node {
-		return true
-	}
-	p := h.peer(node)
-	if p == nil {
-		return false
-	}
-	last := &p.beats.lastSign
-	return last.isSet() && !last.longAgo(h.timing.silence())
-}
-
 // nextLink returns a channel that is closed when the next link to a peer comes up.
 func (h *Host) nextLink() <-chan struct{} {
 	h.mu.Lock()

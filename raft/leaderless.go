@@ -57,7 +57,7 @@ func (h *Host) peerDied(dead NodeID, why string) {
 			continue
 		}
 		voters := g.Voters()
-		survivors := slices.DeleteFunc(slices.Clone(voters), func(n NodeID) bool { return n == dead || !h.Alive(n) })
+		survivors := slices.DeleteFunc(slices.Clone(voters), func(n NodeID) bool { return n == dead || !h.hears(n) })
 		rank := slices.Index(survivors, h.node)
 		if rank < 0 {
 			continue

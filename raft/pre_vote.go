@@ -75,7 +75,7 @@ func (c *campaign) ask(q *preVoteRequest, voters []NodeID) (responses map[NodeID
 	var mu sync.Mutex // guards the results
 	responses, request := map[NodeID]preVoteResponse{}, wire.Append([]byte{preVoteService}, q)
 	for _, v := range voters {
-		if v == h.node || !h.Alive(v) {
+		if v == h.node || !h.hears(v) {
 			continue
 		}
 		wg.Go(func() {
@@ -86,7 +86,7 @@ func (c *campaign) ask(q *preVoteRequest, voters []NodeID) (responses map[NodeID
 			if err == nil && wire.Decode(answer, &s) == nil {
 				responses[v] = s
 			}
-			late = late || errors.Is(err, context.DeadlineExceeded) && h.Alive(v)
+			late = late || errors.Is(err, context.DeadlineExceeded) && h.hears(v)
 		})
 	}
 	wg.Wait()
