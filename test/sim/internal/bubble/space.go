@@ -184,9 +184,10 @@ func (s *space) measure(
 		found.Size, found.Segment = found.Size+len(b), max(found.Segment, len(b))
 		switch h := b.Header(); {
 		case isGap(b):
-		case h.IsControl(), h.IsInternal() && s.written[entryOf(id, b)] >= since:
+		case h.IsInternal() && s.written[entryOf(id, b)] < since:
+		case h.IsControl(): // a marker, or a recent internal entry
 			found.Needed += len(b)
-		case !h.IsInternal():
+		default:
 			for offset, r := range recordsOf(b) {
 				record := history.Event{ID: history.IDOf(r.Value), Partition: id.Partition, Offset: int64(offset)}
 				if !isGarbage(&record) {
