@@ -1,5 +1,5 @@
 // Package arch checks the structure of the code: which package may import which, the exported
-// names, and the size of files and lines. It also checks the manual's links, names and length.
+// names, and the size of files and lines. It also checks the manual's links and names.
 package arch
 
 import (

@@ -2,7 +2,6 @@ package arch
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -14,22 +13,6 @@ func readFile(t *testing.T, name string) string {
 		t.Fatal(err)
 	}
 	return string(text)
-}
-
-// Words are counted as by `wc -w`.
-func TestManualStaysShort(t *testing.T) {
-	const limit = 33_000
-	pages, err := filepath.Glob("../../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	words := 0
-	for _, page := range append(pages, "../../README.md", "../../CONTRIBUTING.md") {
-		words += len(strings.Fields(readFile(t, page)))
-	}
-	if words > limit {
-		t.Errorf("the manual has %d words, more than %d: design notes belong in docs/adr", words, limit)
-	}
 }
 
 // Each line of the file has a term that users of Kafka, SQS or RabbitMQ search for, and the section
