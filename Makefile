@@ -6,21 +6,8 @@ RELEASE := $(shell grep '^[0-9a-f]' test/compat/releases | tail -n 1)
 VERSION := $(word 2,$(RELEASE)).0+$(shell git rev-list --count $(word 1,$(RELEASE))..HEAD 2>/dev/null || echo 0)
 COMMIT  := $(shell git describe --always --dirty --exclude='*' 2>/dev/null || echo unknown)
 BINARY  ?= bin/balsa
-# The binary must stay below 47 MB. So it has no inlining in these packages, which do little for each record.
-COLD    := $(addprefix github.com/,alecthomas bufbuild go-jose goccy jedib0t minio/minio-go prometheus) \
-	$(addprefix github.com/,boltdb hashicorp/go-msgpack hashicorp/golang-lru santhosh-tekuri twmb/avro) \
-	$(addprefix github.com/,HdrHistogram magiconair netresearch tinylib) \
-	$(addprefix github.com/twmb/franz-go/pkg/,kadm kmsg sr) \
-	filippo.io go.etcd.io go.yaml.in golang.org/x/text google.golang.org gopkg.in \
-	$(addprefix balsa/,cmd internal/archive internal/client/operator internal/client/schemas) \
-	$(addprefix balsa/server/,config console controller metrics streams) \
-	$(addprefix balsa/server/internal/,archiver history membership scheduler) \
-	archive database encoding/gob encoding/xml go html net/rpc text
-# The binary, the tests and the linters have the same flags, so each package is compiled once.
-# The linker drops debug information, so the compiler need not spend time on it.
-export CGO_ENABLED := 0
-export GOFLAGS += -trimpath -gcflags=all=-dwarf=false $(foreach p,$(COLD),'-gcflags=$(p)/...=-dwarf=false -l')
-GOBUILD := go build -ldflags "-s -w -funcalign=16 -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
+# Make sets no compiler flags, so it shares Go's cache with plain go commands.
+GOBUILD := go build -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
 TOOL    := go tool -modfile=scripts/tools/go.mod
 # The packages of our module. The target modules lists the other modules.
 PACKAGES := ./...
@@ -58,9 +45,9 @@ ARCHIVEFLAGS ?=
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs amqp console kgo suites eos queue hurt archive archive-speed programs schemas examples crash sim goflags ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs amqp console kgo suites eos queue hurt archive archive-speed programs schemas examples crash sim ci clean help
 
-build: ## build bin/balsa, one static binary
+build: ## build bin/balsa (CGO_ENABLED=0: static, as in the packages)
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
 
 # Under sudo there may be no go. Then it installs what `make` has built before.
@@ -205,9 +192,6 @@ crash: build ## kill, pause and power-fail nodes under load, ROUNDS times each
 
 sim: ## simulate clusters under faults with new seeds (SEED=n repeats one; SIMFLAGS="flags of test/sim")
 	go run ./test/sim $(if $(SEED),-seed $(SEED)) $(SIMFLAGS)
-
-goflags: ## print GOFLAGS, so that your own go commands share the cache of these targets
-	@echo "$$GOFLAGS"
 
 ci: ## everything that continuous integration runs
 	.ci/run

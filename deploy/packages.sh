@@ -7,6 +7,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 : "${VERSION:?run make packages}" "${COMMIT:?run make packages}"
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
+# The binaries are static, and contain no path of this machine.
+export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath"
 dist=$PWD/dist
 work=$dist/work # one folder for each kind of machine
 rm -rf "$dist"

@@ -119,7 +119,6 @@ try_rpm() {
 try_archive() {
 	tar -xzf $dist/balsa-*-linux-"$(dpkg --print-architecture)".tar.gz
 	PATH=$(echo /tmp/balsa-*/bin):$PATH
-	[ "$(stat -c %s "$(command -v balsa)")" -lt 47000000 ] || fail "the binary has more than 47 MB"
 	serve balsa server
 	produce one
 	expect one

@@ -32,16 +32,16 @@ func Build(dir string) (string, error) {
 // while a later one finds the packages in Go's cache.
 var building sync.Mutex
 
-// BuildPackage compiles one of the module's programs into dir under name. It uses the flags of
-// `make build`, also in a test under the race detector, so that Go's cache has the packages.
+// BuildPackage compiles one of the module's programs into dir under name. It sets no compiler
+// flags, so that Go's cache has the packages.
 func BuildPackage(dir, name, pkg string) (string, error) {
 	root, err := Root()
 	if err != nil {
 		return "", err
 	}
 	path := filepath.Join(dir, name)
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-w", "-o", path, pkg)
-	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
+	cmd := exec.Command("go", "build", "-ldflags=-w", "-o", path, pkg)
+	cmd.Dir = root
 	building.Lock()
 	defer building.Unlock()
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -40,7 +40,7 @@ func Build(commit, dir string) (source, binary string, err error) {
 	for _, argv := range [][]string{
 		{"git", "-C", root, "archive", "--prefix", commit + "/", "-o", source + ".tar", commit},
 		{"tar", "-C", dir, "-xf", source + ".tar"},
-		// As `make build` does it, so that the compiler finds unchanged packages in its cache.
+		// With -trimpath, Go's cache has the packages although dir is new each time.
 		{"env", "CGO_ENABLED=0", "go", "build", "-C", source, "-trimpath", "-o", binary, "./cmd/balsa"},
 	} {
 		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
