@@ -7,29 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// These tagged fields are about the owners of groups: the users with whose rights a broker keeps
-// records for a group and writes its dead letters. Only brokers that enforce ACLs know owners.
-const (
-	// TagOwnerProblems, in a DescribeLogDirs response, lists the problems of the groups that the
-	// broker coordinates: OwnerProblems as JSON. The response has it if the request has
-	// TagWantOwnerProblems, which has no value.
-	TagOwnerProblems     = 10020
-	TagWantOwnerProblems = 10020
-	// TagScheduleProblems comes with TagOwnerProblems, and has the ScheduleProblems of the whole
-	// cluster as JSON.
-	TagScheduleProblems = 10021
-
-	// TagAdopt, in a group of an IncrementalAlterConfigs request, is the name of a topic. The caller
-	// becomes the owner of the group's hold on that topic, and of its dead-letter topic. Then the
-	// group in the response has TagAdopted, which has no value.
-	TagAdopt   = 10020
-	TagAdopted = 10020
-
-	// TagForeignTopic, in a group of a DescribeConfigs response, means that the group's dead-letter
-	// topic may belong to somebody else. It has no value.
-	TagForeignTopic = 10020
-)
-
 // OwnerProblem is a group that reads a topic without an owner, or whose owner has lost a right.
 type OwnerProblem struct {
 	Kind        string `json:"kind"` // OwnerMissing, OwnerEnded or OwnerBlocked

@@ -7,138 +7,59 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/tagged"
 )
 
-// These tagged fields extend Kafka's messages. Clients and brokers that do not know them skip them.
-// Their numbers are far above those that Kafka assigns. The same number means different things in
-// different messages.
+// These tagged fields extend Kafka's messages. The same number means different things in different
+// messages. Package [tagged] says which message carries each field, and what it means.
 const (
-	// TagVisibility, in a ShareFetch request, is how long acquired records are locked, in place of
-	// the group's share.record.lock.duration.ms: int32, in ms.
-	TagVisibility = 10000
-	// TagKeyRecords, in a ShareFetch request, is how many records of one key the response may have if
-	// the group is ordered by key: int64. Without it, and from older brokers, it has one.
-	TagKeyRecords = 10001
-	// TagWantOverLimit, in a ShareFetch request, asks for POLICY_VIOLATION from a partition whose
-	// records wait because 120,000 or more are in flight. It has no value.
-	TagWantOverLimit = 10002
-
-	// TagRenewLock, in a ShareAcknowledge request, is how long renewed records are locked from now
-	// on: int32, in ms.
-	TagRenewLock = 10000
-	// TagReleaseDelay, in a ShareAcknowledge request, is how long released records are not
-	// delivered: int32, in ms.
-	TagReleaseDelay = 10001
-	// TagReturn, in a ShareAcknowledge request, means that no application saw the released records,
-	// so this delivery does not count. It has no value.
-	TagReturn = 10002
-	// TagCancel, in a ShareAcknowledge request, cancels records that wait for their delivery, in place of
-	// acknowledging records that the member holds. Each partition names one offset. It has no value,
-	// and needs level 3 of queue.version.
-	TagCancel = 10003
-	// TagWorkerError, in a ShareAcknowledge request, says why records are released or rejected, as
-	// text. Their dead letters get its first 1,000 bytes.
-	TagWorkerError = 10004
-	// TagPurge, in a ShareAcknowledge request, discards all waiting records of the named partitions. It
-	// has no value, and needs level 5 of queue.version. In each partition of the response it is their
-	// number: int64.
-	TagPurge = 10005
-	// TagDelivery, in a batch of acknowledgements, is the delivery count with which the member received
-	// the records: int16. The broker refuses the batch if one of them was delivered again since. Brokers
-	// with a queue.version below 2 may ignore it.
-	TagDelivery = 10000
-
-	// TagFirstDelivery, in the acquired records of a ShareFetch response, is when they were first
-	// delivered, in ms since 1970: int64. Only later deliveries have it.
-	TagFirstDelivery = 10000
-
-	// TagStateEpoch, in a partition of a ShareFetch response with records, is a number that changes
-	// when the group's offsets are reset: int64. Only detached members get it. A partition of a request
-	// may repeat it, and then gets FENCED_STATE_EPOCH in place of records that a reset has brought back.
-	TagStateEpoch = 10000
-	// TagUnsent, in a partition of a ShareFetch response, lists records that may be locked for the
-	// member although the response lacks them. UnsentTag decodes them. Only detached members get it.
-	TagUnsent = 10001
-	// TagMaxPriority, in the same place, is the highest priority if the records have numeric ones:
-	// int64. Only detached members get it.
-	TagMaxPriority = 10002
-
-	// These are counts of records for a partition in a DescribeShareGroupOffsets response:
-	// acquired, delayed, and waiting for their dead letter to be written. Each is an int64.
-	TagInFlight      = 10000
-	TagDelayed       = 10001
-	TagDeadLettering = 10002
-	// TagDecided, in the same place, lists the records after the start offset that will not be
-	// delivered any more, as SetRangesTag encodes them. If there are many ranges, it has only the
-	// first of them. The response has it if the group in the request has TagWantDecided, which has
-	// no value.
-	TagDecided     = 10003
-	TagWantDecided = 10000
-	// TagReport, in the same place, says why records wait, as JSON. It names keys only if the client may
-	// read the topic. From level 3 of queue.version on, the response has it if the group in the request
-	// has TagWantReport, which has no value.
-	TagReport     = 10004
-	TagWantReport = 10001
-
-	// TagFiltered, in a topic of the same response, means that the group has a filter policy for this
-	// topic. It has no value.
-	TagFiltered = 10000
-	// TagPaused, in the same place, means that the group is paused in this topic. It has no value.
-	TagPaused = 10001
-
-	// TagDeadLetterTopic, in a group of the same response, is the name of the group's dead-letter
-	// topic. The response has it if the client may describe that topic.
-	TagDeadLetterTopic = 10004
-
-	// TagStates, in the partition of a ListOffsets response, has the states of records for a share
-	// group, as JSON. The response has it if the request names one partition and has TagWantStates,
-	// whose value names the group and the first offset, as JSON. The client must be allowed to read
-	// the topic and to describe the group.
-	TagStates     = 10000
-	TagWantStates = 10000
-	// TagLastTick, in the same place, is the last tick of a schedule in ms since 1970, or 0: int64.
-	// TagWantLastTick asks for it with the producer id of the schedule: int64.
-	TagLastTick     = 10001
-	TagWantLastTick = 10001
-
-	// TagIsQueue, in a topic of a Metadata response, is 1 for a queue and 0 for another topic: int64.
-	// So a client needs no right to see configs to find a queue. The response has it if the request
-	// has TagWantIsQueue, which has no value.
-	TagIsQueue     = 10005
-	TagWantIsQueue = 10005
-	// TagGather, in the same place, means that the messages without a key and an id belong into
-	// partition 0, because the queue limits them or compares their content. It has no value.
-	TagGather = 10012
-
-	// TagAccessKey, in a CreateDelegationToken request, asks for an access key: a token that is valid
-	// until it is deleted, and whose secret only the answer to this request has. It has no value.
-	// A positive MaxLifetimeMs gives the key an end, which the answer has as ExpiryTimestampMs.
-	TagAccessKey = 10000
-	// TagReason, in a CreateDelegationToken response, names the limit at which the request was
-	// refused, as text. Kafka's response has no message.
-	TagReason = 10000
-
-	// TagRepeated, in a partition of a Produce response, lists the records that were not stored because
-	// they repeat earlier ones, as SetRepeatedTag encodes them. The response has it if there are any,
-	// and if the partition in the request has TagWantRepeated, which has no value.
-	TagRepeated     = 10000
-	TagWantRepeated = 10000
-
-	// TagSQSPort, in a DescribeCluster response, is the port at which the broker that answers serves
-	// clients of Amazon SQS: int64. The response has it if there is one, and if the request has
-	// TagWantSQSPort, which has no value.
-	TagSQSPort     = 10020
-	TagWantSQSPort = 10020
-
-	// TagHealth, in a DescribeLogDirs response, is the state of the broker that answers: a Health as
-	// JSON. The response has it if the request has TagWantHealth, which has no value.
-	TagHealth     = 10000
-	TagWantHealth = 10000
-
-	// TagTotalSize, in a partition of a DescribeLogDirs response, is the size of the replica
-	// with the records that only the archive has: int64. The response has it if the request has this
-	// tag, without a value.
-	TagTotalSize = 10030
+	TagVisibility        = tagged.Visibility
+	TagKeyRecords        = tagged.KeyRecords
+	TagWantOverLimit     = tagged.WantOverLimit
+	TagRenewLock         = tagged.RenewLock
+	TagReleaseDelay      = tagged.ReleaseDelay
+	TagReturn            = tagged.Return
+	TagCancel            = tagged.Cancel
+	TagWorkerError       = tagged.WorkerError
+	TagPurge             = tagged.Purge
+	TagDelivery          = tagged.Delivery
+	TagFirstDelivery     = tagged.FirstDelivery
+	TagStateEpoch        = tagged.StateEpoch
+	TagUnsent            = tagged.Unsent
+	TagMaxPriority       = tagged.MaxPriority
+	TagInFlight          = tagged.InFlight
+	TagDelayed           = tagged.Delayed
+	TagDeadLettering     = tagged.DeadLettering
+	TagDecided           = tagged.Decided
+	TagWantDecided       = tagged.WantDecided
+	TagReport            = tagged.Report
+	TagWantReport        = tagged.WantReport
+	TagFiltered          = tagged.Filtered
+	TagPaused            = tagged.Paused
+	TagDeadLetterTopic   = tagged.DeadLetterTopic
+	TagStates            = tagged.States
+	TagWantStates        = tagged.WantStates
+	TagLastTick          = tagged.LastTick
+	TagWantLastTick      = tagged.WantLastTick
+	TagIsQueue           = tagged.IsQueue
+	TagWantIsQueue       = tagged.WantIsQueue
+	TagGather            = tagged.Gather
+	TagAccessKey         = tagged.AccessKey
+	TagReason            = tagged.Reason
+	TagRepeated          = tagged.Repeated
+	TagWantRepeated      = tagged.WantRepeated
+	TagSQSPort           = tagged.SQSPort
+	TagWantSQSPort       = tagged.WantSQSPort
+	TagHealth            = tagged.Health
+	TagWantHealth        = tagged.WantHealth
+	TagTotalSize         = tagged.TotalSize
+	TagOwnerProblems     = tagged.OwnerProblems
+	TagWantOwnerProblems = tagged.WantOwnerProblems
+	TagScheduleProblems  = tagged.ScheduleProblems
+	TagAdopt             = tagged.Adopt
+	TagAdopted           = tagged.Adopted
+	TagForeignTopic      = tagged.ForeignTopic
 )
 
 // SetMillisTag adds a tagged field with a duration of at most 24 days, in milliseconds.

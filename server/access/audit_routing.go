@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/routing"
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol"
 )
@@ -41,7 +42,7 @@ func routingSubjects(ops routing.Operations) (subjects []string, administrative 
 func routingErrors(resp kmsg.Response) (names []string) {
 	var results routing.Results
 	altered, ok := resp.(*kmsg.IncrementalAlterConfigsResponse)
-	if !ok || wire.Decode(protocol.BytesTag(&altered.UnknownTags, routing.Tag), &results) != nil {
+	if !ok || wire.Decode(protocol.BytesTag(&altered.UnknownTags, tagged.Routing), &results) != nil {
 		return nil
 	}
 	for _, err := range results {

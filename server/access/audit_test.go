@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 )
 
@@ -141,8 +142,8 @@ func TestAuditNamesRoutingOperations(t *testing.T) {
 	audit, lines := transcript(new(time.Time))
 	answer := func(op routing.Operation, result *amqp.Error) string {
 		req, resp := new(kmsg.IncrementalAlterConfigsRequest), new(kmsg.IncrementalAlterConfigsResponse)
-		req.UnknownTags.Set(routing.Tag, wire.Append(nil, &routing.Operations{op}))
-		resp.UnknownTags.Set(routing.Tag, wire.Append(nil, &routing.Results{result}))
+		req.UnknownTags.Set(tagged.Routing, wire.Append(nil, &routing.Operations{op}))
+		resp.UnknownTags.Set(tagged.Routing, wire.Append(nil, &routing.Results{result}))
 		audit.Answered(Caller{}, alice(t), req, resp)
 		return strings.Join(lines(), "\n")
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/routing"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 	"balsa/raft"
 	"balsa/server/acl"
@@ -127,7 +127,7 @@ func (d *Decider) answer(img *Image, req kmsg.Request, by acl.Principal, old *Ol
 	case *kmsg.AlterConfigsRequest:
 		return d.alterConfigs(img, req), nil
 	case *kmsg.IncrementalAlterConfigsRequest:
-		if protocol.HasTag(&req.UnknownTags, routing.Tag) {
+		if protocol.HasTag(&req.UnknownTags, tagged.Routing) {
 			return d.alterRouting(img, req, old)
 		}
 		return d.incrementalAlterConfigs(img, req), nil

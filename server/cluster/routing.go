@@ -9,6 +9,7 @@ import (
 	"balsa/internal/amqp"
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/routing"
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol"
 )
@@ -47,7 +48,7 @@ func (r *Resolver) Routing(img *Image) routing.State {
 // alterRouting answers the routing.Operations of a request. The handler has checked their rights.
 func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequest, old *OldBroker) (Decision, error) {
 	var ops routing.Operations
-	if err := wire.Decode(protocol.BytesTag(&req.UnknownTags, routing.Tag), &ops); err != nil {
+	if err := wire.Decode(protocol.BytesTag(&req.UnknownTags, tagged.Routing), &ops); err != nil {
 		return Decision{}, failf(kerr.InvalidRequest, "%v", err)
 	}
 	c := creation{img: img, loads: d.countLoads(img), left: MaxPartitionsPerRequest}
@@ -72,7 +73,7 @@ func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequ
 		}
 	}
 	resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
-	resp.UnknownTags.Set(routing.Tag, wire.Append(nil, &results))
+	resp.UnknownTags.Set(tagged.Routing, wire.Append(nil, &results))
 	return Decision{Records: all, Response: resp}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol"
 	"balsa/server/cluster"
@@ -19,10 +20,10 @@ import (
 
 // addActivity answers the queueing.ActivityRequest of a request, if it has one.
 func (b *Broker) addActivity(ctx context.Context, r *Request, tags *kmsg.Tags, resp *kmsg.DescribeClusterResponse) {
-	if b.History == nil || !protocol.HasTag(tags, queueing.ActivityTag) {
+	if b.History == nil || !protocol.HasTag(tags, tagged.Activity) {
 		return
 	}
-	q, err := queueing.ParseActivityRequest(protocol.BytesTag(tags, queueing.ActivityTag))
+	q, err := queueing.ParseActivityRequest(protocol.BytesTag(tags, tagged.Activity))
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr(err.Error())
 		return
@@ -36,7 +37,7 @@ func (b *Broker) addActivity(ctx context.Context, r *Request, tags *kmsg.Tags, r
 			q.Subjects[i] = queueing.Subject{} // it looks like a topic that does not exist
 		}
 	}
-	resp.UnknownTags.Set(queueing.ActivityTag, wire.Append(nil, b.History.Answer(ctx, q)))
+	resp.UnknownTags.Set(tagged.Activity, wire.Append(nil, b.History.Answer(ctx, q)))
 }
 
 // offsetCommit answers OffsetCommit.

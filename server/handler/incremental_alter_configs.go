@@ -5,14 +5,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/routing"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 )
 
 // incrementalAlterConfigs answers IncrementalAlterConfigs. The levels of this broker's loggers are
 // changed here, all other configs by the controller.
 func (b *Broker) incrementalAlterConfigs(ctx context.Context, r *Request, req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
-	if protocol.HasTag(&req.UnknownTags, routing.Tag) {
+	if protocol.HasTag(&req.UnknownTags, tagged.Routing) {
 		return b.alterRouting(ctx, r, req)
 	}
 	var local []kmsg.IncrementalAlterConfigsResponseResource

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
-	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -27,7 +27,7 @@ func (b *Broker) metadata(ctx context.Context, r *Request, req *kmsg.MetadataReq
 		failed = b.createMissing(ctx, r, req.Topics)
 	}
 	resp := b.describeTopics(b.imageFor(r), req, failed)
-	if protocol.HasTag(&req.UnknownTags, queueing.SourcesTag) {
+	if protocol.HasTag(&req.UnknownTags, tagged.Sources) {
 		b.markDeadLetters(r.Rights, resp.Topics)
 	}
 	if unconfirmed || b.isolated() { // the list of brokers may have shrunk meanwhile

@@ -7,11 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/server/access"
 	"balsa/server/cluster"
 )
 
-// markDeadLetters adds queueing.SourcesTag to topics. Without it a client would have to list the
+// markDeadLetters adds tagged.Sources to topics. Without it a client would have to list the
 // groups of all brokers to learn about one topic. The rights are those of TagDeadLetterTopic.
 func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataResponseTopic) {
 	img := b.Metadata.Image()
@@ -23,7 +24,7 @@ func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataRe
 	}
 	for i := range topics {
 		if t := &topics[i]; t.ErrorCode == 0 {
-			t.UnknownTags.Set(queueing.SourcesTag, b.deadLetterSources(img, rights, groups[*t.Topic]))
+			t.UnknownTags.Set(tagged.Sources, b.deadLetterSources(img, rights, groups[*t.Topic]))
 		}
 	}
 }

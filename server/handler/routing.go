@@ -8,6 +8,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol"
 )
@@ -17,7 +18,7 @@ func (b *Broker) alterRouting(ctx context.Context, r *Request, req *kmsg.Increme
 	resp := newResponse[*kmsg.IncrementalAlterConfigsResponse](req)
 	var ops routing.Operations
 	var results routing.Results
-	switch err := wire.Decode(protocol.BytesTag(&req.UnknownTags, routing.Tag), &ops); {
+	switch err := wire.Decode(protocol.BytesTag(&req.UnknownTags, tagged.Routing), &ops); {
 	case err != nil:
 		results = routing.Results{amqp.Errorf(amqp.SyntaxError, "%v", err)}
 	case len(req.Resources) > 0 || req.ValidateOnly:
@@ -27,7 +28,7 @@ func (b *Broker) alterRouting(ctx context.Context, r *Request, req *kmsg.Increme
 		results = b.decideRouting(ctx, r, ops, quota)
 		resp.ThrottleMillis = quota.throttle(0)
 	}
-	resp.UnknownTags.Set(routing.Tag, wire.Append(nil, &results))
+	resp.UnknownTags.Set(tagged.Routing, wire.Append(nil, &results))
 	return resp
 }
 
@@ -65,7 +66,7 @@ func (b *Broker) decideRouting(
 
 // addRouting adds the entries of the topology that the caller may see, if the request asks for them.
 func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, resp *kmsg.DescribeClusterResponse) {
-	if !protocol.HasTag(tags, routing.Tag) {
+	if !protocol.HasTag(tags, tagged.Topology) {
 		return
 	}
 	if err := b.confirm(ctx); err != nil {
@@ -78,5 +79,5 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 			entries = append(entries, e)
 		}
 	}
-	resp.UnknownTags.Set(routing.Tag, wire.Append(nil, &entries))
+	resp.UnknownTags.Set(tagged.Topology, wire.Append(nil, &entries))
 }

@@ -90,7 +90,7 @@ var only = []struct {
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
 	"internal/client/operator": {
-		"internal/amqp", "internal/rules/routing",
+		"internal/amqp", "internal/rules/routing", "internal/tagged",
 		"internal/human", "internal/keylimit", "internal/rules/kafkaerr", "internal/rules/queueing",
 		"internal/safetext", "internal/timers", "internal/wire", "protocol", "protocol/queue", "server/acl",
 	},

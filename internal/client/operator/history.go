@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol"
 	"balsa/protocol/queue"
@@ -156,12 +157,12 @@ func (c *Cluster) askActivity(
 	for done := 0; done < len(subjects); {
 		q := queueing.ActivityRequest{Subjects: firstBatch(subjects[done:]), Workers: workers}
 		req := kmsg.NewPtrDescribeClusterRequest()
-		req.UnknownTags.Set(queueing.ActivityTag, wire.Append(nil, &q))
+		req.UnknownTags.Set(tagged.Activity, wire.Append(nil, &q))
 		limited, cancel := context.WithTimeout(ctx, activityTimeout)
 		resp, err := req.RequestWith(limited, c.Client)
 		cancel()
 		var a queueing.ActivityResponse
-		if err != nil || wire.Decode(protocol.BytesTag(&resp.UnknownTags, queueing.ActivityTag), &a) != nil ||
+		if err != nil || wire.Decode(protocol.BytesTag(&resp.UnknownTags, tagged.Activity), &a) != nil ||
 			len(a.Results) != len(q.Subjects) {
 			break
 		}

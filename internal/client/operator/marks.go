@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 	"balsa/protocol/queue"
 )
@@ -89,10 +90,10 @@ func (c *Cluster) Marks(ctx context.Context, topics ...Topic) map[string]Marks {
 		isQueue, ofBalsa := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue)
 		m := Marks{Queue: isQueue == 1}
 		var sources queueing.Sources
-		if json.Unmarshal(protocol.BytesTag(&t.UnknownTags, queueing.SourcesTag), &sources) == nil {
+		if json.Unmarshal(protocol.BytesTag(&t.UnknownTags, tagged.Sources), &sources) == nil {
 			m.DeadLetters = new(DeadLetters(sources))
 		}
-		marks[name], untold[name] = m, ofBalsa && !protocol.HasTag(&t.UnknownTags, queueing.SourcesTag)
+		marks[name], untold[name] = m, ofBalsa && !protocol.HasTag(&t.UnknownTags, tagged.Sources)
 		if t.AuthorizedOperations <= 0 || t.AuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) != 0 {
 			allowed = append(allowed, name)
 		}
@@ -116,7 +117,7 @@ func (c *Cluster) taggedTopics(ctx context.Context, names []string) []kmsg.Metad
 	req := kmsg.NewPtrMetadataRequest()
 	req.IncludeTopicAuthorizedOperations = true
 	req.UnknownTags.Set(protocol.TagWantIsQueue, nil)
-	req.UnknownTags.Set(queueing.SourcesTag, nil)
+	req.UnknownTags.Set(tagged.Sources, nil)
 	for _, name := range names {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}

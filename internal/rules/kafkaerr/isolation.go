@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/tagged"
 	"balsa/protocol"
 )
 
@@ -45,15 +46,11 @@ var ErrIsolated error = &Error{
 // clients away, but tells an observer which nodes it hears.
 const ObserverID = "balsa-observer"
 
-// unconfirmedTag marks a Metadata or ApiVersions response of a node that cannot confirm its
-// metadata. It has no value.
-const unconfirmedTag = 10021
-
 // MarkUnconfirmed marks a response as unconfirmed.
-func MarkUnconfirmed(tags *kmsg.Tags) { tags.Set(unconfirmedTag, nil) }
+func MarkUnconfirmed(tags *kmsg.Tags) { tags.Set(tagged.Unconfirmed, nil) }
 
 // IsUnconfirmed says whether a response is unconfirmed.
-func IsUnconfirmed(tags *kmsg.Tags) bool { return protocol.HasTag(tags, unconfirmedTag) }
+func IsUnconfirmed(tags *kmsg.Tags) bool { return protocol.HasTag(tags, tagged.Unconfirmed) }
 
 // metadataAttempts is how often ConfirmedMetadata asks. A client takes its brokers round-robin, and
 // then one of its seeds. Among five nodes, two can be isolated.

@@ -8,12 +8,8 @@ import (
 )
 
 // This file has the messages with which a client asks a broker for the last hour of topics and
-// groups, and for the workers of queues. They are a tagged field of DescribeCluster, so a broker
+// groups, and for the workers of queues. They are tagged.Activity of DescribeCluster, so a broker
 // that does not know them answers without it.
-
-// ActivityTag is an ActivityRequest in a DescribeCluster request, and an ActivityResponse in its
-// response.
-const ActivityTag = 10040
 
 const (
 	// SampleInterval is the time between two samples.

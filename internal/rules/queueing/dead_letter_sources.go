@@ -1,9 +1,5 @@
 package queueing
 
-// SourcesTag is a tagged field of Metadata. In a request it has no value, and asks for the Sources
-// of the topics. Each topic of the response then has it: as JSON, or empty if there are none.
-const SourcesTag = 10030
-
 // MaxSources limits the names in one Sources. Any number of groups can share a dead-letter topic.
 const MaxSources = 20
 

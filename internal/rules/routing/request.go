@@ -10,14 +10,10 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol"
 )
-
-// Tag is the tagged field by which the topology is changed and read with Kafka's requests. In
-// IncrementalAlterConfigs it has Operations, and in the response Results. In DescribeCluster it has
-// no value, and in the response Entries.
-const Tag = 10050
 
 // MaxOperations bounds the operations of one request.
 const MaxOperations = 128
@@ -31,7 +27,7 @@ type Results []*amqp.Error
 // Entries are the entries that a user may see.
 type Entries []Entry
 
-// ErrUnsupported means that a broker does not know Tag.
+// ErrUnsupported means that a broker does not know the tagged fields of the topology.
 var ErrUnsupported = errors.New("exchanges and bindings need a later release of balsa on every broker")
 
 // Fields implements wire.Message.
@@ -80,7 +76,7 @@ func (op Operation) ForBrokers() bool {
 
 // OperationsIn returns the operations of a request; none if they are malformed.
 func OperationsIn(req *kmsg.IncrementalAlterConfigsRequest) (ops Operations) {
-	if readTag(&req.UnknownTags, &ops) != nil {
+	if readTag(&req.UnknownTags, tagged.Routing, &ops) != nil {
 		return nil
 	}
 	return ops
@@ -99,13 +95,14 @@ func Do(ctx context.Context, send Send, ops ...Operation) (all Results, _ error)
 		if err := wire.Decode(value, new(Operations)); err != nil {
 			return all, err
 		}
-		req.UnknownTags.Set(Tag, value)
+		req.UnknownTags.Set(tagged.Routing, value)
 		resp, err := send(ctx, req)
 		if err != nil {
 			return all, err
 		}
 		var results Results
-		if err := readTag(&resp.(*kmsg.IncrementalAlterConfigsResponse).UnknownTags, &results); err != nil {
+		tags := &resp.(*kmsg.IncrementalAlterConfigsResponse).UnknownTags
+		if err := readTag(tags, tagged.Routing, &results); err != nil {
 			return all, err
 		}
 		if len(results) != len(chunk) {
@@ -127,7 +124,7 @@ func Failure(err error) *amqp.Error {
 // Describe returns the part of a cluster's topology that the user may see.
 func Describe(ctx context.Context, send Send) (t Topology, _ error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(Tag, nil)
+	req.UnknownTags.Set(tagged.Topology, nil)
 	answer, err := send(ctx, req)
 	if err != nil {
 		return t, err
@@ -137,7 +134,7 @@ func Describe(ctx context.Context, send Send) (t Topology, _ error) {
 		return t, err
 	}
 	var entries Entries
-	if err := readTag(&resp.UnknownTags, &entries); err != nil {
+	if err := readTag(&resp.UnknownTags, tagged.Topology, &entries); err != nil {
 		return t, err
 	}
 	for _, e := range entries {
@@ -146,9 +143,9 @@ func Describe(ctx context.Context, send Send) (t Topology, _ error) {
 	return t, nil
 }
 
-func readTag(tags *kmsg.Tags, m wire.Message) error {
-	if !protocol.HasTag(tags, Tag) {
+func readTag(tags *kmsg.Tags, tag uint32, m wire.Message) error {
+	if !protocol.HasTag(tags, tag) {
 		return ErrUnsupported
 	}
-	return wire.Decode(protocol.BytesTag(tags, Tag), m)
+	return wire.Decode(protocol.BytesTag(tags, tag), m)
 }

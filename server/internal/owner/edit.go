@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/server/acl"
 )
@@ -24,16 +25,13 @@ type Edit struct {
 	Seen   uint64
 }
 
-// editTag is the number of the tagged field. Brokers remove it from the requests of clients.
-const editTag = 10100
-
 // Attach adds the edit to the tagged fields of a resource.
-func (e *Edit) Attach(tags *kmsg.Tags) { tags.Set(editTag, wire.Append(nil, e)) }
+func (e *Edit) Attach(tags *kmsg.Tags) { tags.Set(tagged.OwnerEdit, wire.Append(nil, e)) }
 
 // EditIn returns the edit in the tagged fields of a resource, or nil if there is none.
 func EditIn(tags *kmsg.Tags) (edit *Edit, err error) {
 	tags.Each(func(tag uint32, value []byte) {
-		if tag == editTag {
+		if tag == tagged.OwnerEdit {
 			edit, err = decodeEdit(value)
 		}
 	})
