@@ -9,25 +9,13 @@ import (
 	"balsa/internal/wire"
 )
 
-func encodeRecord(r record) []byte {
-	w := wire.NewWriter(make([]byte, 0, 96))
-	r.fields(&w.Fields)
-	return w.B
-}
+func encodeRecord(r record) []byte { return wire.EncodeRecord(r.fields) }
 
 // decodeRecord decodes a record. It never panics. Unknown kinds and versions are errors, because a
 // record must not be applied in part.
 func decodeRecord(b []byte) (record, error) {
-	d := wire.Decoder{B: b}
-	kind, err := wire.RecordKind(&d, "group", recordVersion)
-	if err != nil {
-		return nil, err
-	}
-	r := readRecord(d.Fields(), recordKind(kind))
-	if err := d.End(); err != nil {
-		return nil, fmt.Errorf("decode group record of kind %d: %w", kind, err)
-	}
-	return r, nil
+	d := wire.BeginRecord(b, "group", recordVersion)
+	return wire.EndRecord(&d, readRecord(d.Fields(), recordKind(d.Kind)))
 }
 
 // readRecord reads a record of a kind. It is a switch, not a table, so that f stays on the stack.

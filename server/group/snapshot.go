@@ -15,14 +15,11 @@ const snapshotVersion = 2
 // Snapshot encodes the state: the version, then the records that build it, each after its length.
 // Equal states give equal bytes.
 func (s *State) Snapshot() []byte {
-	e := wire.Encoder{B: []byte{snapshotVersion}}
-	e.Uvarint(s.metadata)
-	r := wire.NewWriter(nil)
-	add := func(rec record) {
-		r.B = r.B[:0]
-		rec.fields(&r.Fields)
-		e.Bytes(r.B)
-	}
+	return wire.EncodeSnapshot(snapshotVersion, s.metadata, record.fields, s.addRecords)
+}
+
+// addRecords adds the records that build the state.
+func (s *State) addRecords(add func(record)) {
 	for id, p := range sorted(s.producers) {
 		add(transactionEnded{producerID: id, epoch: p.epoch, coordinatorEpoch: p.coordinatorEpoch, time: p.time})
 	}
@@ -47,7 +44,6 @@ func (s *State) Snapshot() []byte {
 		}
 		s.addOffsets(id, g, add)
 	}
-	return e.B
 }
 
 // addOffsets adds a group's offsets. The pending offsets that a committed one supersedes come

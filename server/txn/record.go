@@ -48,35 +48,27 @@ type partitionsAdded struct {
 // transactionDeleted removes a transactional id.
 type transactionDeleted struct{ id string }
 
-func encodeRecord(r record) []byte {
-	w := wire.NewWriter(make([]byte, 0, 96))
-	r.fields(&w.Fields)
-	return w.B
-}
+func encodeRecord(r record) []byte { return wire.EncodeRecord(r.fields) }
 
 // decodeRecord accepts any bytes without panicking. Unknown kinds and versions are errors, because
 // a record of a later release must not be applied in part.
 func decodeRecord(b []byte) (record, error) {
-	d := wire.Decoder{B: b}
-	kind, err := wire.RecordKind(&d, "transaction", recordVersion)
-	if err != nil {
-		return nil, err
-	}
-	var r record
-	switch f := d.Fields(); recordKind(kind) {
+	d := wire.BeginRecord(b, "transaction", recordVersion)
+	return wire.EndRecord(&d, readRecord(d.Fields(), recordKind(d.Kind)))
+}
+
+// readRecord reads a record of a kind.
+func readRecord(f *wire.Fields, kind recordKind) record {
+	switch kind {
 	case recordTransactionChanged:
-		r = transactionChanged{}.fields(f)
+		return transactionChanged{}.fields(f)
 	case recordPartitionsAdded:
-		r = partitionsAdded{}.fields(f)
+		return partitionsAdded{}.fields(f)
 	case recordTransactionDeleted:
-		r = transactionDeleted{}.fields(f)
-	default:
-		d.Fail(fmt.Errorf("unknown kind %d", kind))
+		return transactionDeleted{}.fields(f)
 	}
-	if err := d.End(); err != nil {
-		return nil, fmt.Errorf("decode transaction record of kind %d: %w", kind, err)
-	}
-	return r, nil
+	f.Fail(fmt.Errorf("unknown kind %d", kind))
+	return nil
 }
 
 // head is the first two bytes of a record, and its transactional id.
