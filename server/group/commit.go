@@ -19,29 +19,81 @@ const (
 	commitLeaderEpoch = 6
 )
 
-func (l *Leader) commitOffsets(now time.Time, req *kmsg.OffsetCommitRequest, reply Reply) {
-	resp := kmsg.NewPtrOffsetCommitResponse()
-	records := l.commitRecords(now, req, resp)
-	if len(records) == 0 {
-		reply(resp)
-		return
+// offsetCommit collects the valid offsets of an OffsetCommit or TxnOffsetCommit request.
+type offsetCommit struct {
+	group       string
+	now         time.Time
+	topics      Topics
+	version     uint64 // of topics
+	maxMetadata int
+
+	records []record
+	codes   []*int16 // for each record, the error code of its partition in the response
+}
+
+func (l *Leader) newOffsetCommit(now time.Time, group string) *offsetCommit {
+	topics := l.env.Topics()
+	return &offsetCommit{
+		group: group, now: now, topics: topics, version: topics.Version(),
+		maxMetadata: l.env.Config.OffsetMetadataMaxBytes,
 	}
-	// finish replies, with err for the partitions that have no error yet.
-	finish := func(err *kerr.Error) {
-		for i := range resp.Topics {
-			for j := range resp.Topics[i].Partitions {
-				if p := &resp.Topics[i].Partitions[j]; p.ErrorCode == 0 {
-					p.ErrorCode = code(err)
-				}
-			}
+}
+
+// commitTopic is a topic of an offsetCommit.
+type commitTopic struct {
+	name       string
+	id         [16]byte
+	partitions int32
+	err        *kerr.Error // the topic is unknown
+}
+
+func (c *offsetCommit) topic(name string, id [16]byte, byID bool) (t commitTopic) {
+	t.name, t.id, t.partitions, t.err = resolve(c.topics, name, id, byID)
+	return t
+}
+
+// add adds a record for an offset if it is valid, and otherwise sets errorCode.
+func (c *offsetCommit) add(t commitTopic, partition int32, o Offset, metadata *string, errorCode *int16) {
+	switch {
+	case t.err != nil:
+		*errorCode = t.err.Code
+	case partition < 0 || partition >= t.partitions:
+		*errorCode = kerr.UnknownTopicOrPartition.Code
+	case javaLength(metadata) > c.maxMetadata:
+		*errorCode = kerr.OffsetMetadataTooLarge.Code
+	default:
+		o.TopicID, o.CommitTime = t.id, c.now.UnixMilli()
+		if metadata != nil {
+			o.Metadata = *metadata
+		}
+		c.records = append(c.records, offsetCommitted{c.group, t.name, partition, o, c.version})
+		c.codes = append(c.codes, errorCode)
+	}
+}
+
+// finisher returns a function that replies, with its error for the partitions of the valid offsets.
+func (c *offsetCommit) finisher(resp kmsg.Response, reply Reply) func(*kerr.Error) {
+	codes := c.codes
+	return func(err *kerr.Error) {
+		for _, errorCode := range codes {
+			*errorCode = code(err)
 		}
 		reply(resp)
+	}
+}
+
+func (l *Leader) commitOffsets(now time.Time, req *kmsg.OffsetCommitRequest, reply Reply) {
+	c := l.newOffsetCommit(now, req.Group)
+	finish := c.finisher(c.addRequest(req), reply)
+	if len(c.records) == 0 {
+		finish(nil)
+		return
 	}
 	if err := l.validateCommit(now, req); err != nil {
 		finish(err)
 		return
 	}
-	l.writeOffsets(now, req.Group, records, finish)
+	l.writeOffsets(now, req.Group, c.records, finish)
 }
 
 // writeOffsets writes the records of a commit if the limits allow it. done gets the result.
@@ -61,49 +113,32 @@ func (l *Leader) writeOffsets(now time.Time, group string, records []record, don
 	})
 }
 
-// commitRecords returns a record for each valid offset in the request. It fills resp, in which the
-// other partitions have an error.
-func (l *Leader) commitRecords(now time.Time, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) []record {
-	var records []record
-	topics := l.env.Topics()
-	version := topics.Version()
+// addRequest adds the offsets of a request. It returns the response, in which the invalid ones have
+// an error.
+func (c *offsetCommit) addRequest(req *kmsg.OffsetCommitRequest) kmsg.Response {
+	resp := kmsg.NewPtrOffsetCommitResponse()
 	expire := int64(noTime)
 	if req.Version <= commitLastRetention && req.RetentionTimeMillis >= 0 {
-		expire = now.UnixMilli() + req.RetentionTimeMillis
+		expire = c.now.UnixMilli() + req.RetentionTimeMillis
 	}
 	for _, rt := range req.Topics {
 		if len(rt.Partitions) == 0 {
 			continue // as in Kafka, the response leaves the topic out
 		}
-		name, id, partitions, err := resolve(topics, rt.Topic, rt.TopicID, req.Version >= commitTopicID)
-		t := kmsg.NewOffsetCommitResponseTopic()
-		t.Topic, t.TopicID = rt.Topic, rt.TopicID
-		t.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, 0, len(rt.Partitions))
-		for _, rp := range rt.Partitions {
-			p := kmsg.NewOffsetCommitResponseTopicPartition()
-			p.Partition = rp.Partition
-			switch {
-			case err != nil:
-				p.ErrorCode = err.Code
-			case rp.Partition < 0 || rp.Partition >= partitions:
-				p.ErrorCode = kerr.UnknownTopicOrPartition.Code
-			case javaLength(rp.Metadata) > l.env.Config.OffsetMetadataMaxBytes:
-				p.ErrorCode = kerr.OffsetMetadataTooLarge.Code
-			default:
-				o := Offset{TopicID: id, Offset: rp.Offset, LeaderEpoch: -1, CommitTime: now.UnixMilli(), ExpireTime: expire}
-				if req.Version >= commitLeaderEpoch {
-					o.LeaderEpoch = rp.LeaderEpoch
-				}
-				if rp.Metadata != nil {
-					o.Metadata = *rp.Metadata
-				}
-				records = append(records, offsetCommitted{req.Group, name, rp.Partition, o, version})
+		topic := c.topic(rt.Topic, rt.TopicID, req.Version >= commitTopicID)
+		t := kmsg.OffsetCommitResponseTopic{Topic: rt.Topic, TopicID: rt.TopicID}
+		t.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(rt.Partitions))
+		for i, rp := range rt.Partitions {
+			t.Partitions[i].Partition = rp.Partition
+			o := Offset{Offset: rp.Offset, LeaderEpoch: -1, ExpireTime: expire}
+			if req.Version >= commitLeaderEpoch {
+				o.LeaderEpoch = rp.LeaderEpoch
 			}
-			t.Partitions = append(t.Partitions, p)
+			c.add(topic, rp.Partition, o, rp.Metadata, &t.Partitions[i].ErrorCode)
 		}
 		resp.Topics = append(resp.Topics, t)
 	}
-	return records
+	return resp
 }
 
 // offsetOverhead is an upper bound for the size of a commit record without its strings.

@@ -47,70 +47,42 @@ func (l *Leader) AbandonVerification(v *Verification) {
 // effect with EndTransaction.
 func (l *Leader) CommitTransactional(now time.Time, v *Verification, req *kmsg.TxnOffsetCommitRequest, reply Reply) {
 	l.AbandonVerification(v)
-	resp := kmsg.NewPtrTxnOffsetCommitResponse()
-	resp.Version = req.Version
-	records := l.pendingRecords(now, req, resp)
-	if len(records) == 0 {
-		reply(resp)
+	c := l.newOffsetCommit(now, req.Group)
+	finish := c.finisher(c.addTransactional(req), reply)
+	if len(c.records) == 0 {
+		finish(nil)
 		return
-	}
-	// finish replies, with err for the partitions that have no error yet.
-	finish := func(err *kerr.Error) {
-		for i := range resp.Topics {
-			for j := range resp.Topics[i].Partitions {
-				if p := &resp.Topics[i].Partitions[j]; p.ErrorCode == 0 {
-					p.ErrorCode = code(err)
-				}
-			}
-		}
-		reply(resp)
 	}
 	if err := cmp.Or(l.validateTransactional(req), l.validateProducer(v, req.ProducerEpoch)); err != nil {
 		finish(err)
 		return
 	}
 	count(l.committing, req.ProducerID, 1)
-	l.writeOffsets(now, req.Group, records, func(err *kerr.Error) {
+	l.writeOffsets(now, req.Group, c.records, func(err *kerr.Error) {
 		count(l.committing, req.ProducerID, -1)
 		finish(err)
 	})
 }
 
-// pendingRecords returns a record for each valid offset in the request. It fills resp, in which the
-// other partitions have an error.
-func (l *Leader) pendingRecords(now time.Time, req *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) []record {
-	var records []record
-	topics := l.env.Topics()
-	version := topics.Version()
+// addTransactional is addRequest for TxnOffsetCommit, whose offsets are pending.
+func (c *offsetCommit) addTransactional(req *kmsg.TxnOffsetCommitRequest) kmsg.Response {
+	resp := kmsg.NewPtrTxnOffsetCommitResponse()
+	resp.Version = req.Version
 	for _, rt := range req.Topics {
-		name, id, partitions, err := resolve(topics, rt.Topic, rt.TopicID, req.Version >= txnCommitTopicID)
-		t := kmsg.NewTxnOffsetCommitResponseTopic()
-		t.Topic, t.TopicID = rt.Topic, rt.TopicID
-		for _, rp := range rt.Partitions {
-			p := kmsg.NewTxnOffsetCommitResponseTopicPartition()
-			p.Partition = rp.Partition
-			switch {
-			case err != nil:
-				p.ErrorCode = err.Code
-			case rp.Partition < 0 || rp.Partition >= partitions:
-				p.ErrorCode = kerr.UnknownTopicOrPartition.Code
-			case javaLength(rp.Metadata) > l.env.Config.OffsetMetadataMaxBytes:
-				p.ErrorCode = kerr.OffsetMetadataTooLarge.Code
-			default:
-				o := Offset{
-					TopicID: id, Offset: rp.Offset, LeaderEpoch: rp.LeaderEpoch, CommitTime: now.UnixMilli(), ExpireTime: noTime,
-				}
-				if rp.Metadata != nil {
-					o.Metadata = *rp.Metadata
-				}
-				committed := offsetCommitted{req.Group, name, rp.Partition, o, version}
-				records = append(records, offsetPending{req.ProducerID, req.ProducerEpoch, committed})
-			}
-			t.Partitions = append(t.Partitions, p)
+		topic := c.topic(rt.Topic, rt.TopicID, req.Version >= txnCommitTopicID)
+		t := kmsg.TxnOffsetCommitResponseTopic{Topic: rt.Topic, TopicID: rt.TopicID}
+		t.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(rt.Partitions))
+		for i, rp := range rt.Partitions {
+			t.Partitions[i].Partition = rp.Partition
+			o := Offset{Offset: rp.Offset, LeaderEpoch: rp.LeaderEpoch, ExpireTime: noTime}
+			c.add(topic, rp.Partition, o, rp.Metadata, &t.Partitions[i].ErrorCode)
 		}
 		resp.Topics = append(resp.Topics, t)
 	}
-	return records
+	for i, r := range c.records {
+		c.records[i] = offsetPending{req.ProducerID, req.ProducerEpoch, r.(offsetCommitted)}
+	}
+	return resp
 }
 
 // validateTransactional checks that the committer may commit. Unlike OffsetCommit, the request need
