@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/extension"
 	"balsa/internal/rules/bounds"
 	"balsa/server/cluster"
 	"balsa/server/network"
@@ -20,9 +21,11 @@ type LeveledHandler interface {
 	LogLevel() *slog.LevelVar
 }
 
+var _ extension.Leveled = LeveledHandler(nil)
+
 // logLevel returns the level of the broker's log, or nil if it cannot be changed.
 func (s *Server) logLevel() *slog.LevelVar {
-	if h, ok := s.logger.Handler().(LeveledHandler); ok {
+	if h, ok := s.logger.Handler().(extension.Leveled); ok {
 		return h.LogLevel()
 	}
 	return nil

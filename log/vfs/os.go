@@ -103,9 +103,17 @@ func (OS) Lock(path string) (io.Closer, error) {
 	return f, nil
 }
 
+// osBacked is a File that may have a file of the operating system under it.
+type osBacked interface{ OSFile() *os.File }
+
+var (
+	_ osBacked = (*osFile)(nil)
+	_ osBacked = (*faultFile)(nil)
+)
+
 // OSFile returns the *os.File under f, or nil when f is not the operating system's.
 func OSFile(f any) *os.File {
-	if o, ok := f.(interface{ OSFile() *os.File }); ok {
+	if o, ok := f.(osBacked); ok {
 		return o.OSFile()
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/extension"
 	"balsa/internal/rules/kafkaerr"
 )
 
@@ -20,12 +21,6 @@ type Client[B kmsg.Requestor] interface {
 	kmsg.Requestor
 	// Broker returns the broker with this id.
 	Broker(id int) B
-}
-
-// nearClient is a Client in the process of a broker.
-type nearClient interface {
-	// Node returns the id of that broker. Requests to it need no connection.
-	Node() int32
 }
 
 // Queues manages the queues of a cluster, and the messages in them. Its methods are safe for
@@ -61,7 +56,7 @@ const DefaultPatience = 30 * time.Second
 func New[B kmsg.Requestor](client Client[B]) *Queues {
 	q := &Queues{client: client, broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) }, near: -1}
 	q.decoding = make(chan struct{}, runtime.GOMAXPROCS(0))
-	if c, ok := any(client).(nearClient); ok {
+	if c, ok := any(client).(extension.NearClient); ok {
 		q.near = c.Node()
 	}
 	return q

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/extension"
 	"balsa/internal/stack"
 	"balsa/internal/timers"
 	"balsa/internal/wire"
@@ -40,6 +41,8 @@ func (r *request) Fields(f *peer.Fields) {
 	peer.Int(f, &r.timeout)
 	f.Rest(&r.body)
 }
+
+var _ extension.Versioned = (*request)(nil)
 
 // RequiredMetadata tells package peer which metadata the other broker needs. Requests that move
 // records need none, so that a leader that cannot reach the controller keeps its queues working.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/extension"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/access"
@@ -101,6 +102,8 @@ func (c *Client) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 	c.obey(resp)
 	return resp, err
 }
+
+var _ extension.NearClient = (*Client)(nil)
 
 // Node returns the id of the broker in this process.
 func (c *Client) Node() int32 { return int32(c.gateway.config.Node) }

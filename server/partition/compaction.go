@@ -6,7 +6,6 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log"
-	"balsa/raft"
 )
 
 // compactionEntry is the payload of batch.KindCompaction: a leader's decision on how far to compact
@@ -81,8 +80,6 @@ func (c *compaction) apply(e compactionEntry, i log.Index) {
 		c.ripe, c.ripeSince = e.To, e.Time
 	}
 }
-
-var _ raft.Compacted = (*machine)(nil)
 
 // Compacted implements raft.Compacted. Before the first decision no record can be missing.
 func (m *machine) Compacted() bool {

@@ -135,6 +135,19 @@ func (m *Manager) imageFor(topic cluster.TopicID) *cluster.Image {
 	return m.image.Load()
 }
 
+// completeMachine is a state machine with all the optional parts that package raft looks for.
+type completeMachine interface {
+	raft.StateMachine
+	raft.Reindexer
+	raft.Streamer
+	raft.Compacted
+}
+
+var (
+	_ completeMachine = (*machine)(nil)
+	_ completeMachine = (*observed)(nil)
+)
+
 // observed is a state machine that first tells onLeadership about leadership changes.
 type observed struct {
 	raft.StateMachine

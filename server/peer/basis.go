@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"balsa/internal/extension"
 	"balsa/log"
 	"balsa/raft"
 )
@@ -68,11 +69,6 @@ func requires(service uint8, r requirement) bool { return services[service].requ
 // caller gets the reason.
 const metadataWait = 1800 * time.Millisecond
 
-// versioned is a request that decides which version of the metadata it requires. callers is the
-// caller's version, or 0 if its release sends no basis. A starting broker needs the caller's
-// version in any case, because its own may be of any age.
-type versioned interface{ RequiredMetadata(callers uint64) uint64 }
-
 // staleError is ErrNotKnown with a reason, which a refusal carries to the caller.
 type staleError string
 
@@ -88,7 +84,7 @@ func (p *Peers) admit(ctx context.Context, service uint8, from raft.NodeID, call
 	}
 	if requires(service, callersMetadata) {
 		version := call.metadata
-		if v, ok := request.(versioned); ok {
+		if v, ok := request.(extension.Versioned); ok {
 			version = v.RequiredMetadata(version)
 		}
 		if !p.state.Started() {

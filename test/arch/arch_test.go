@@ -97,12 +97,12 @@ var narrow = map[string][]string{
 	"protocol/queue": {
 		"internal/human", "internal/keylimit", "internal/priority", "internal/rules/kafkaerr",
 		"internal/rules/queueing", "internal/rules/schedule", "internal/stack", "internal/timers",
-		"log/batch", "protocol", "server/share",
+		"internal/extension", "log/batch", "protocol", "server/share",
 	},
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {
 		"raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts",
-		"server/peer", "internal/stack", "internal/timers", "internal/wire",
+		"server/peer", "internal/extension", "internal/stack", "internal/timers", "internal/wire",
 	},
 }
 

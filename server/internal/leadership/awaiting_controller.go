@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/extension"
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 	"balsa/raft"
@@ -102,6 +103,8 @@ type metadataVersion uint64
 
 // Fields implements peer.Message.
 func (v *metadataVersion) Fields(f *peer.Fields) { peer.Fixed64(f, v) }
+
+var _ extension.Versioned = (*metadataVersion)(nil)
 
 // RequiredMetadata names the version to package peer, also for a caller that sends no basis.
 func (v *metadataVersion) RequiredMetadata(uint64) uint64 { return uint64(*v) }

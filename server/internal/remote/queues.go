@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"balsa/internal/extension"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/log"
@@ -138,6 +139,8 @@ func (q *floorsRequest) Fields(f *peer.Fields) {
 	peer.Uint(f, &q.version)
 	peer.List(f, &q.topics, 16, func(id *cluster.TopicID) { peer.ID(f, id) })
 }
+
+var _ extension.Versioned = (*floorsRequest)(nil)
 
 // RequiredMetadata names the version to package peer, also for a caller that sends no basis.
 func (q *floorsRequest) RequiredMetadata(uint64) uint64 { return q.version }

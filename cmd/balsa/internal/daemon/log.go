@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"balsa/internal/extension"
 	"balsa/internal/safetext"
 )
 
@@ -26,6 +27,8 @@ type leveled struct {
 	slog.Handler
 	level *slog.LevelVar
 }
+
+var _ extension.Leveled = leveled{}
 
 func (l leveled) LogLevel() *slog.LevelVar { return l.level }
 

@@ -1,0 +1,49 @@
+// Package extension declares methods that balsa's own types have beyond a released interface, which
+// cannot grow. One package finds them by a type assertion, at the place where the value enters.
+// Another implements them, and says so with "var _". Both name the interface here, so a method that
+// no longer fits fails the build, and does not switch a feature off.
+//
+// Type parameters stand for types of higher layers.
+package extension
+
+import (
+	"context"
+	"log/slog"
+	"time"
+)
+
+// NearClient is a queue.Client in the process of a broker.
+type NearClient interface {
+	// Node returns the id of that broker. Requests to it need no connection.
+	Node() int32
+}
+
+// Versioned is a peer.Message that decides which version of the metadata its call requires.
+type Versioned interface {
+	// RequiredMetadata gets the caller's version, or 0 if its release sends no basis. A starting
+	// broker needs the caller's version in any case, because its own may be of any age.
+	RequiredMetadata(callers uint64) uint64
+}
+
+// Leveled is a slog.Handler whose level can change; see server.LeveledHandler.
+type Leveled interface {
+	LogLevel() *slog.LevelVar
+}
+
+// ShareReporter is a coordinator.ShareStates that can say why records wait.
+type ShareReporter[TopicPartition, ShareState any] interface {
+	// Report is Describe with ShareState.Report, and without ShareState.Decided.
+	Report(ctx context.Context, group string, partitions []TopicPartition) []ShareState
+}
+
+// QueueDescriber is an sqs.Queues with the calls of *queue.Queues that need only the right to
+// describe a topic.
+type QueueDescriber[Stored any] interface {
+	Exists(ctx context.Context, name string) error
+	Stored(ctx context.Context, name string) ([]Stored, error)
+}
+
+// DelayChecker is an sqs.Queues that knows whether the brokers keep a delay above queue.MaxDelay.
+type DelayChecker interface {
+	CheckDelay(ctx context.Context, d time.Duration) error
+}
