@@ -26,26 +26,23 @@ type Conditional interface {
 // and read it back.
 func (o *Opened) Create(ctx context.Context, name string, content []byte) (exclusive bool, err error) {
 	// The look comes first in every store, because one that ignores the condition would overwrite.
+	if _, err := o.holds(ctx, name, content); err != nil {
+		return false, err
+	}
+	putErr := o.conditional.PutIfAbsent(ctx, name, content)
+	taken := errors.Is(putErr, ErrExists)
+	if !taken && !errors.Is(putErr, errors.ErrUnsupported) {
+		return putErr == nil, putErr
+	}
 	found, err := o.holds(ctx, name, content)
 	if err != nil {
 		return false, err
 	}
-	if o.conditional != nil {
-		putErr := o.conditional.PutIfAbsent(ctx, name, content)
-		taken := errors.Is(putErr, ErrExists)
-		if !taken && !errors.Is(putErr, errors.ErrUnsupported) {
-			return putErr == nil, putErr
-		}
-		if found, err = o.holds(ctx, name, content); err != nil {
-			return false, err
-		}
-		if taken && !found {
-			return false, fmt.Errorf("create %s: the name was taken, but the object is gone: try again", name)
-		}
-		exclusive = taken
+	if taken && !found {
+		return false, fmt.Errorf("create %s: the name was taken, but the object is gone: try again", name)
 	}
 	if found {
-		return exclusive, nil
+		return taken, nil
 	}
 	return false, o.Plain.Put(ctx, name, bytes.NewReader(content), int64(len(content)))
 }

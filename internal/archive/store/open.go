@@ -44,7 +44,7 @@ type Opened struct {
 	bucket   *bucket // nil unless the store is S3
 	folder   *folder // nil unless the store is a folder
 
-	conditional Conditional // nil if the store has no conditional write
+	conditional Conditional
 }
 
 // Open returns the store that c describes. It reads the key file, but makes no request. Every error
@@ -76,9 +76,16 @@ func Wrap(s Store, keyFile string) (*Opened, error) {
 	return newOpened(counted{s, c}, c, keyFile)
 }
 
-func newOpened(s Store, c *counters, keyFile string) (*Opened, error) {
-	o := &Opened{Store: checked{s}, Plain: checked{s}, counters: c}
-	o.conditional, _ = s.(Conditional)
+// completeStore is a Store with its optional part. counted makes one of any Store.
+type completeStore interface {
+	Store
+	Conditional
+}
+
+var _ completeStore = (*folder)(nil)
+
+func newOpened(s completeStore, c *counters, keyFile string) (*Opened, error) {
+	o := &Opened{Store: checked{s}, Plain: checked{s}, counters: c, conditional: s}
 	if keyFile == "" {
 		return o, nil
 	}
