@@ -1,8 +1,6 @@
 package coordinator
 
 import (
-	"context"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/log"
@@ -12,36 +10,24 @@ import (
 // then, but an answer from its memory would be out of date. So the answers that can do harm wait
 // until a majority has confirmed the leadership.
 
-// confirmer is a Group that can confirm its leadership, see (*raft.Group).ConfirmLeadership.
-type confirmer interface {
-	ConfirmLeadership(ctx context.Context, epoch log.Epoch) error
-}
-
-var _ confirmer = raftGroup{}
-
 // confirm calls then with nil if the current term lasts and has had no successor until now, and
 // otherwise with NOT_COORDINATOR. The caller holds s.mu, and has checked that there are leaders.
 // then is called with s.mu held.
 func (s *shard) confirm(then func(*kerr.Error)) {
-	g, ok := s.group.(confirmer)
-	if !ok {
-		then(nil)
-		return
-	}
 	s.unconfirmed = append(s.unconfirmed, then)
 	if !s.confirming {
 		s.confirming = true
-		s.tasks.Go(func() { s.runConfirmations(g) })
+		s.tasks.Go(s.runConfirmations)
 	}
 }
 
 // runConfirmations confirms the leadership until no caller waits. The callers that come during one
 // round share the next: the answers to the current round may be older than their requests.
-func (s *shard) runConfirmations(g confirmer) {
+func (s *shard) runConfirmations() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.unconfirmed) > 0 { // stepDown empties it
-		round, term, epoch := s.unconfirmed, s.term, log.Epoch(s.epoch)
+		g, round, term, epoch := s.group, s.unconfirmed, s.term, log.Epoch(s.epoch)
 		s.unconfirmed = nil
 		s.mu.Unlock()
 		err := g.ConfirmLeadership(term, epoch)

@@ -18,6 +18,13 @@ type Group interface {
 	Replay(fn func(batch.Batch) error) (start log.Offset, err error)
 }
 
+// completeGroup is a Group with the methods that the released interface lacks.
+type completeGroup interface {
+	Group
+	// ConfirmLeadership is (*raft.Group).ConfirmLeadership.
+	ConfirmLeadership(ctx context.Context, epoch log.Epoch) error
+}
+
 // Proposal is the part of *raft.Proposal that a shard uses.
 type Proposal interface {
 	// Done is closed when the outcome is known. A committed entry has been applied here by then.

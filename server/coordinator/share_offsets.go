@@ -107,9 +107,9 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 // have decided records or reports, not both. Brokers below JobsLevel refuse a request for reports.
 func (h *Host) shareStates(ctx context.Context, group string, asked *kmsg.Tags, partitions []cluster.TopicPartition) []ShareState {
 	decided := protocol.HasTag(asked, protocol.TagWantDecided)
-	reporter, ok := h.config.Shares.(shareReporter)
-	if ok && !decided && protocol.HasTag(asked, protocol.TagWantReport) && h.config.Image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel {
-		return reporter.Report(ctx, group, partitions)
+	report := !decided && protocol.HasTag(asked, protocol.TagWantReport)
+	if report && h.config.Image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel {
+		return h.reporter.Report(ctx, group, partitions)
 	}
 	return h.config.Shares.Describe(ctx, group, decided, partitions)
 }

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 
+	"balsa/internal/extension"
 	"balsa/server/cluster"
 	"balsa/server/share"
 )
@@ -35,10 +36,21 @@ type ShareStates interface {
 	Describe(ctx context.Context, group string, decided bool, partitions []cluster.TopicPartition) []ShareState
 }
 
-// shareReporter is a ShareStates that can say why records wait.
-type shareReporter interface {
-	// Report is Describe with ShareState.Report, and without ShareState.Decided.
-	Report(ctx context.Context, group string, partitions []cluster.TopicPartition) []ShareState
+type shareReporter = extension.ShareReporter[cluster.TopicPartition, ShareState]
+
+// reporterOf adapts a ShareStates that may have only the released methods.
+func reporterOf(s ShareStates) shareReporter {
+	if reporter, ok := s.(shareReporter); ok {
+		return reporter
+	}
+	return withoutReports{s}
+}
+
+// withoutReports leaves ShareState.Report empty.
+type withoutReports struct{ ShareStates }
+
+func (s withoutReports) Report(ctx context.Context, group string, partitions []cluster.TopicPartition) []ShareState {
+	return s.Describe(ctx, group, false, partitions)
 }
 
 // MaxDecidedRanges bounds ShareState.Decided.

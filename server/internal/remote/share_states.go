@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/extension"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
@@ -23,7 +24,10 @@ import (
 // wherever these are.
 type ShareStates struct{ Config }
 
-var _ coordinator.ShareStates = (*ShareStates)(nil)
+var _ interface {
+	coordinator.ShareStates
+	extension.ShareReporter[cluster.TopicPartition, coordinator.ShareState]
+} = (*ShareStates)(nil)
 
 // Initialize implements coordinator.ShareStates.
 func (s *ShareStates) Initialize(

@@ -1,0 +1,30 @@
+package coordinator
+
+import (
+	"context"
+	"testing"
+
+	"balsa/server/cluster"
+	"balsa/server/share"
+)
+
+var _ shareReporter = (*fakeShares)(nil)
+
+func (f *fakeShares) Report(ctx context.Context, group string, partitions []cluster.TopicPartition) []ShareState {
+	states := f.Describe(ctx, group, false, partitions)
+	for i := range states {
+		states[i].Report = "{}"
+	}
+	return states
+}
+
+func TestReleasedShareStatesLackOnlyTheReport(t *testing.T) {
+	shares, partitions := newFakeShares(), []cluster.TopicPartition{{}}
+	shares.Initialize(t.Context(), "g", share.Epoch{}, partitions)
+	for want, s := range map[string]ShareStates{"{}": shares, "": struct{ ShareStates }{shares}} {
+		got := reporterOf(s).Report(t.Context(), "g", partitions)[0]
+		if got.Report != want || got.Lag != 10 || got.Decided != nil {
+			t.Errorf("%T: %+v, want the report %q", s, got, want)
+		}
+	}
+}
