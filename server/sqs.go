@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/extension"
 	"balsa/internal/rules/bounds"
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -135,6 +136,12 @@ func anyHost(caller access.Caller, authorize bool) access.Caller {
 	}
 	return caller
 }
+
+// Package sqs looks for these methods beyond sqs.Queues.
+var _, _ interface {
+	extension.QueueDescriber[queue.Stored]
+	extension.DelayChecker
+} = (*sqsQueues)(nil), uncheckedQueues{}
 
 // sqsQueues implements sqs.Queues for a caller. All methods but Names are those of the Pool.
 type sqsQueues struct {

@@ -53,6 +53,30 @@ func (c *cluster) find(name string) (*fakeQueue, error) {
 	return nil, &queue.NotFoundError{Queue: name}
 }
 
+var _ completeQueues = (*cluster)(nil)
+
+func (c *cluster) Exists(ctx context.Context, name string) error {
+	_, err := c.Stored(ctx, name)
+	return err
+}
+
+func (c *cluster) Stored(_ context.Context, name string) ([]queue.Stored, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q, err := c.find(name)
+	if err != nil {
+		return nil, err
+	}
+	return []queue.Stored{{Messages: int64(len(q.records))}}, nil
+}
+
+func (c *cluster) CheckDelay(_ context.Context, d time.Duration) error {
+	if d > queue.MaxFarDelay {
+		return queue.ErrTooFar
+	}
+	return nil
+}
+
 func (c *cluster) Names(context.Context) ([]string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

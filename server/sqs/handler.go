@@ -159,7 +159,7 @@ type call struct {
 	action string
 	caller access.Caller
 	lasts  context.Context // ends with the caller's access key
-	queues Queues
+	queues completeQueues
 	hidden atomic.Bool // the caller has named a queue that it may not describe
 	// unknown says that the caller has named a queue about which this node cannot be sure.
 	unknown atomic.Bool
@@ -217,7 +217,7 @@ func (h *Handler) serve(r *http.Request, body []byte, action string, request any
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), callTime)
 	defer cancel()
-	c.action, c.queues = action, h.config.Queues(c.caller)
+	c.action, c.queues = action, adaptQueues(h.config.Queues(c.caller))
 	response, err = c.answer(ctx, request)
 	switch {
 	case err != nil && c.hidden.Load():

@@ -193,22 +193,13 @@ func (t *topic) ownDelay(m *outgoing, now time.Time) (delay time.Duration, ok bo
 	return time.Duration(checker.Ahead()) * time.Millisecond, true, nil
 }
 
-// delayChecker has a call of *queue.Queues. Without it in Queues, delays end at queue.MaxDelay.
-type delayChecker interface {
-	CheckDelay(ctx context.Context, d time.Duration) error
-}
-
 // checkDelay refuses a message whose attributes ask for a delay that the brokers would not keep.
 func (c *call) checkDelay(ctx context.Context, t *topic, m *outgoing) *wire.Error {
 	delay, _, refused := t.ownDelay(m, c.now())
 	if refused != nil || delay <= queue.MaxDelay {
 		return refused
 	}
-	checker, ok := c.queues.(delayChecker)
-	if !ok {
-		return wire.InvalidParameterValue.With("A message can be held back for 12 hours at most.")
-	}
-	err := checker.CheckDelay(ctx, delay)
+	err := c.queues.CheckDelay(ctx, delay)
 	if _, low := errors.AsType[*queue.LevelError](err); low || errors.Is(err, queue.ErrTooFar) {
 		return wire.InvalidParameterValue.With("The delay of the message is too long: %v.", err)
 	}

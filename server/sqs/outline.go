@@ -8,31 +8,19 @@ import (
 	"balsa/protocol/queue"
 )
 
-// describer has the calls of *queue.Queues that need only the right to describe a topic. Without them
-// in Queues, a caller needs the right to see configs for all attributes.
-type describer interface {
-	Exists(ctx context.Context, name string) error
-	Stored(ctx context.Context, name string) ([]queue.Stored, error)
-}
-
 // settingsOrOutline returns the configs of a queue, or its outline if the caller may not see them.
 func (c *call) settingsOrOutline(ctx context.Context, name string) (s queue.Settings, outline map[string]string, err error) {
 	if s, err = c.queues.Settings(ctx, name); kafkaerr.IsDenied(err) {
-		outline, err = c.outline(ctx, name, err)
+		outline, err = c.outline(ctx, name)
 	}
 	return s, outline, err
 }
 
 // outline returns the attributes of a queue for a caller that may describe its topic, but may not see
 // its configs. Libraries ask for attributes before they send. The outline has the attributes that
-// say which messages the queue takes, which a sender could find out by sending. denied is the error
-// with which the configs were refused.
-func (c *call) outline(ctx context.Context, name string, denied error) (map[string]string, error) {
-	d, ok := c.queues.(describer)
-	if !ok {
-		return nil, denied
-	}
-	if err := d.Exists(ctx, name); err != nil {
+// say which messages the queue takes, which a sender could find out by sending.
+func (c *call) outline(ctx context.Context, name string) (map[string]string, error) {
+	if err := c.queues.Exists(ctx, name); err != nil {
 		return nil, err
 	}
 	t, ok := c.topic(ctx, name)
@@ -66,12 +54,8 @@ func agreesInOutline(outline, wanted map[string]string) bool {
 // countStored adds the numbers of messages for a caller that may not describe the queue's group. All
 // stored messages count as visible, so the number can be too high. Kafka's clients can read it with
 // the same rights.
-func (c *call) countStored(ctx context.Context, name string, attributes map[string]string, denied error) error {
-	d, ok := c.queues.(describer)
-	if !ok {
-		return denied
-	}
-	partitions, err := d.Stored(ctx, name)
+func (c *call) countStored(ctx context.Context, name string, attributes map[string]string) error {
+	partitions, err := c.queues.Stored(ctx, name)
 	if err != nil {
 		return err
 	}

@@ -218,7 +218,7 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 func (c *call) count(ctx context.Context, name string, settings queue.Settings, attributes map[string]string) error {
 	groups, err := c.queues.Describe(ctx, name)
 	if kafkaerr.IsDenied(err) {
-		return c.countStored(ctx, name, attributes, err)
+		return c.countStored(ctx, name, attributes)
 	}
 	if err != nil {
 		return err
