@@ -241,7 +241,15 @@ func (w *world) ResetWaiter(waiter Waiter, minBytes int64, _ bool) {
 	}
 }
 
-func (w *world) Get(topic cluster.TopicID, p int32) (Replica, error) {
+var _ completePartitions = (*world)(nil)
+
+func (w *world) newShareWaiter(minBytes int64, _ time.Time) Waiter {
+	return w.NewWaitingFetch(minBytes)
+}
+
+func (w *world) Get(topic cluster.TopicID, p int32) (Replica, error) { return w.find(topic, p) }
+
+func (w *world) find(topic cluster.TopicID, p int32) (completeReplica, error) {
 	if r := w.replicas[replicaKey{topic, p}]; r != nil {
 		return r, nil
 	}
@@ -340,6 +348,7 @@ type fakeReplica struct {
 	end        log.Offset
 	start      log.Offset
 	produceErr error
+	sender     sender            // of the last batch
 	proposed   func(batch.Batch) // gets the bytes of the request itself
 	fetchErr   error
 	loading    bool       // the records are on their way from the archive
@@ -411,8 +420,13 @@ func (r *fakeReplica) KnowsProducer(id int64) bool {
 func (r *fakeReplica) Producers() []partition.ProducerState { return r.producers }
 
 func (r *fakeReplica) Produce(b batch.Batch, v *partition.Verification) (Append, error) {
+	return r.produceFrom(sender{}, b, v)
+}
+
+func (r *fakeReplica) produceFrom(from sender, b batch.Batch, v *partition.Verification) (Append, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.sender = from
 	if r.produceErr != nil {
 		return nil, r.produceErr
 	}

@@ -196,6 +196,7 @@ type Broker struct {
 	// can read and change. Nil: the level cannot be changed.
 	LogLevel *slog.LevelVar
 
+	partitions        completePartitions // set by NewDispatcher
 	fetchSessionCache *fetchSessionCache // set by NewDispatcher
 	shareSessionCache *shareSessionCache // set by NewDispatcher
 	limiter           *quota.Limiter     // set by NewDispatcher

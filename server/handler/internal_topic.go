@@ -15,6 +15,7 @@ import (
 	"balsa/server/group"
 	"balsa/server/offsets"
 	"balsa/server/partition"
+	"balsa/server/share"
 )
 
 // internalReplica is a coordinator shard as a partition of __consumer_offsets, on the shard's
@@ -26,7 +27,7 @@ type internalReplica struct {
 	number int32
 }
 
-var _ Replica = internalReplica{}
+var _ completeReplica = internalReplica{}
 
 // leader returns the shard's leadership, or an error if another broker leads the shard.
 // currentEpoch is the leader epoch that the client knows, or -1 (KIP-320).
@@ -175,6 +176,17 @@ func (internalReplica) ShareWatch(Waiter, string)                  {}
 func (internalReplica) ShareUnwatch(Waiter, string, bool)          {}
 func (internalReplica) ShareHanded(Waiter) ShareAcquiring          { return nil }
 func (internalReplica) ShareReturn(string, string, ShareAcquiring) {}
+
+func (internalReplica) logStart() log.Offset                        { return -1 }
+func (internalReplica) shareUrgent(string) bool                     { return false }
+func (internalReplica) followedBacklog(string) int64                { return 0 }
+func (internalReplica) acquired(ShareAcquiring) []share.Acquisition { return nil }
+func (internalReplica) purged(ShareChange) (int64, bool)            { return 0, false }
+func (internalReplica) inspector() queueInspector                   { return nil }
+
+func (r internalReplica) produceFrom(_ sender, b batch.Batch, v *partition.Verification) (Append, error) {
+	return r.Produce(b, v)
+}
 
 func (r internalReplica) DeleteRecords(context.Context, log.Offset) (log.Offset, error) {
 	return -1, r.refused("delete records of")

@@ -13,7 +13,6 @@ import (
 	"balsa/internal/rules/schedule"
 	"balsa/protocol"
 	"balsa/server/access"
-	"balsa/server/delivery"
 	"balsa/server/internal/history"
 	"balsa/server/share"
 )
@@ -33,16 +32,20 @@ func (b *Broker) answerQueueTags(r *Request, req *kmsg.ListOffsetsRequest, resp 
 		return
 	}
 	replica, err := b.namedReplica(b.Metadata.Image(), topic, p.Partition)
-	local, ok := replica.(localReplica) // the view of a coordinator shard is no queue
-	if p.ErrorCode = errorCode(err); !ok {
+	if err != nil {
+		p.ErrorCode = errorCode(err)
+		return
+	}
+	inspector := replica.inspector()
+	if inspector == nil {
 		return
 	}
 	if producer, _ := protocol.CountTag(&req.UnknownTags, protocol.TagWantLastTick); schedule.IsProducer(producer) {
-		last, _ := local.LastTick(producer)
+		last, _ := inspector.LastTick(producer)
 		protocol.SetCountTag(&p.UnknownTags, protocol.TagLastTick, max(last.UnixMilli(), 0))
 	}
 	if query := protocol.BytesTag(&req.UnknownTags, protocol.TagWantStates); query != nil {
-		states, err := b.messageStates(r.Rights, local.Delivery(), query)
+		states, err := b.messageStates(r.Rights, topic, inspector, query)
 		if p.ErrorCode = errorCode(err); err == nil {
 			p.UnknownTags.Set(protocol.TagStates, states)
 		}
@@ -51,17 +54,19 @@ func (b *Broker) answerQueueTags(r *Request, req *kmsg.ListOffsetsRequest, resp 
 
 // messageStates returns the value of protocol.TagStates. It needs the right to read the topic,
 // because the errors of workers may quote the records.
-func (b *Broker) messageStates(rights *access.Rights, engine *delivery.Engine, query []byte) ([]byte, error) {
+func (b *Broker) messageStates(
+	rights *access.Rights, topic string, inspector queueInspector, query []byte,
+) ([]byte, error) {
 	var q queueing.StateQuery
 	switch {
 	case len(query) > maxStatesQuery || json.Unmarshal(query, &q) != nil:
 		return nil, kerr.InvalidRequest
-	case !rights.Need(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, engine.Topic):
+	case !rights.Need(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, topic):
 		return nil, kerr.TopicAuthorizationFailed
 	case !rights.Need(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, q.Group):
 		return nil, kerr.GroupAuthorizationFailed
 	}
-	states, err := engine.States(q)
+	states, err := inspector.states(q)
 	if err != nil {
 		return nil, err
 	}

@@ -27,14 +27,14 @@ func topicWithID(img *cluster.Image, id cluster.TopicID) (*cluster.Topic, error)
 }
 
 // replica returns this broker's replica of a partition.
-func (b *Broker) replica(t *cluster.Topic, partition int32) (Replica, error) {
+func (b *Broker) replica(t *cluster.Topic, partition int32) (completeReplica, error) {
 	if partition < 0 || int(partition) >= len(t.Partitions) {
 		return nil, kerr.UnknownTopicOrPartition
 	}
 	if t.Internal() {
 		return internalReplica{b, t, partition}, nil
 	}
-	return b.Partitions.Get(t.ID, partition)
+	return b.partitions.find(t.ID, partition)
 }
 
 // electionWait lets one request wait for leaders that were elected a moment ago. After the first
@@ -46,7 +46,9 @@ type electionWait struct {
 
 // awaitReplica returns the local replica of a partition. If the replica has just been elected
 // leader, it waits until the replica can answer requests.
-func (w *electionWait) awaitReplica(ctx context.Context, b *Broker, t *cluster.Topic, partition int32) (Replica, error) {
+func (w *electionWait) awaitReplica(
+	ctx context.Context, b *Broker, t *cluster.Topic, partition int32,
+) (completeReplica, error) {
 	r, err := b.replica(t, partition)
 	if err != nil || w.over || !r.Elected() {
 		return r, err
@@ -58,7 +60,9 @@ func (w *electionWait) awaitReplica(ctx context.Context, b *Broker, t *cluster.T
 }
 
 // awaitNamedReplica is like awaitReplica, but takes the topic's name.
-func (w *electionWait) awaitNamedReplica(ctx context.Context, b *Broker, img *cluster.Image, topic string, partition int32) (Replica, error) {
+func (w *electionWait) awaitNamedReplica(
+	ctx context.Context, b *Broker, img *cluster.Image, topic string, partition int32,
+) (completeReplica, error) {
 	t, err := topicNamed(img, topic)
 	if err != nil {
 		return nil, err
@@ -67,7 +71,7 @@ func (w *electionWait) awaitNamedReplica(ctx context.Context, b *Broker, img *cl
 }
 
 // namedReplica returns this broker's replica of a partition by the topic's name.
-func (b *Broker) namedReplica(img *cluster.Image, topic string, partition int32) (Replica, error) {
+func (b *Broker) namedReplica(img *cluster.Image, topic string, partition int32) (completeReplica, error) {
 	t, err := topicNamed(img, topic)
 	if err != nil {
 		return nil, err

@@ -3,14 +3,17 @@ package handler
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"balsa/internal/invariant"
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/delivery"
 	"balsa/server/partition"
+	"balsa/server/share"
 )
 
 // Partitions finds the replicas on this node. LocalPartitions returns it for a *partition.Manager.
@@ -95,6 +98,10 @@ func LocalPartitions(m *partition.Manager) Partitions { return localPartitions{m
 type localPartitions struct{ manager *partition.Manager }
 
 func (l localPartitions) Get(topic cluster.TopicID, p int32) (Replica, error) {
+	return l.find(topic, p)
+}
+
+func (l localPartitions) find(topic cluster.TopicID, p int32) (completeReplica, error) {
 	found, err := l.manager.Get(topic, p)
 	if err != nil {
 		return nil, err
@@ -114,21 +121,43 @@ func (localPartitions) ResetWaiter(w Waiter, minBytes int64, readCommitted bool)
 	partitionWaiter(w).Reset(minBytes, readCommitted)
 }
 
-func (localPartitions) NewWaitingFetch(minBytes int64) Waiter {
-	return delivery.NewWaitingFetch(make(chan struct{}, 1), minBytes)
+func (l localPartitions) NewWaitingFetch(minBytes int64) Waiter {
+	return l.newShareWaiter(minBytes, time.Time{})
+}
+
+func (localPartitions) newShareWaiter(minBytes int64, idleSince time.Time) Waiter {
+	f := delivery.NewWaitingFetch(make(chan struct{}, 1), minBytes)
+	f.SetIdleSince(idleSince)
+	return f
 }
 
 type localReplica struct{ *partition.Partition }
 
 func (r localReplica) Produce(b batch.Batch, v *partition.Verification) (Append, error) {
-	return asAppend(r.Partition.Produce(b, v))
+	return r.produceFrom(sender{}, b, v)
 }
 
-func asAppend(a *partition.Append, err error) (Append, error) {
+func (r localReplica) produceFrom(from sender, b batch.Batch, v *partition.Verification) (Append, error) {
+	var mayWrite func(string) bool // nil spares the partition a pass over the records
+	if from.rights != nil {
+		mayWrite = from.mayWrite
+	}
+	a, err := r.ProduceFrom(from.clientID, b, v, mayWrite)
 	if err != nil {
 		return nil, err // not a nil *partition.Append in a non-nil interface
 	}
 	return a, nil
+}
+
+func (r localReplica) logStart() log.Offset {
+	start, _, _ := r.Offsets()
+	return start
+}
+
+func (r localReplica) inspector() queueInspector { return r }
+
+func (r localReplica) states(q queueing.StateQuery) (queueing.States, error) {
+	return r.Delivery().States(q)
 }
 
 func (r localReplica) Watch(w Waiter, known log.Offset) {
@@ -174,9 +203,21 @@ func (r localReplica) ShareHanded(w Waiter) ShareAcquiring {
 }
 
 func (r localReplica) ShareReturn(group, member string, a ShareAcquiring) {
-	handed, ok := a.(*delivery.Delivery)
+	r.Delivery().Return(group, member, asDelivery(a))
+}
+
+func (localReplica) acquired(a ShareAcquiring) []share.Acquisition { return asDelivery(a).Acquired() }
+
+func (localReplica) purged(c ShareChange) (int64, bool) {
+	d, ok := c.(*delivery.Decision)
+	invariant.Check(ok, "change of another kind: %T", c)
+	return d.Purged(), true
+}
+
+func asDelivery(a ShareAcquiring) *delivery.Delivery {
+	d, ok := a.(*delivery.Delivery)
 	invariant.Check(ok, "acquisition of another kind: %T", a)
-	r.Delivery().Return(group, member, handed)
+	return d
 }
 
 func waitingFetch(w Waiter) *delivery.WaitingFetch {

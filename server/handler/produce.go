@@ -192,24 +192,24 @@ func (p *producing) propose(
 		}
 		verification = check.verification
 	}
-	if local, ok := replica.(localReplica); ok {
-		var mayWrite func(string) bool
-		if p.rights != nil {
-			mayWrite = p.mayWrite
-		}
-		return asAppend(local.ProduceFrom(p.clientID, batch.Batch(rp.Records), verification, mayWrite))
-	}
-	return replica.Produce(batch.Batch(rp.Records), verification)
+	return replica.produceFrom(sender{p.clientID, p.rights}, batch.Batch(rp.Records), verification)
+}
+
+// sender is the client that produces a batch.
+type sender struct {
+	clientID string
+	rights   *access.Rights // nil: the client may do everything
 }
 
 // mayWrite says whether the client may write to a topic that a record names.
-func (p *producing) mayWrite(topic string) bool {
-	return cluster.ValidateTopicName(topic) == nil && p.rights.May(kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, topic)
+func (s sender) mayWrite(topic string) bool {
+	return cluster.ValidateTopicName(topic) == nil &&
+		s.rights.May(kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, topic)
 }
 
 // awaitReplica returns this broker's replica of a partition. If the replica was just elected
 // leader, it waits, and later requests on the connection wait, too.
-func (p *producing) awaitReplica(t *cluster.Topic, partition int32) (Replica, error) {
+func (p *producing) awaitReplica(t *cluster.Topic, partition int32) (completeReplica, error) {
 	return p.election.awaitReplica(p.waiting, p.broker, t, partition)
 }
 

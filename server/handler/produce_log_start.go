@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/log"
 	"balsa/server/cluster"
 )
 
@@ -24,13 +23,9 @@ func (p *producing) logStartAfter(err error, t *cluster.Topic, rp *kmsg.ProduceR
 	default:
 		return -1
 	}
-	replica, _ := p.broker.replica(t, rp.Partition)
-	known, ok := replica.(interface {
-		Offsets() (start, hw, end log.Offset)
-	})
-	if !ok || checkBatch(rp.Records, p.req.Version) != nil {
+	replica, err := p.broker.replica(t, rp.Partition)
+	if err != nil || checkBatch(rp.Records, p.req.Version) != nil {
 		return -1
 	}
-	start, _, _ := known.Offsets()
-	return int64(start)
+	return int64(replica.logStart())
 }

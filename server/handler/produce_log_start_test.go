@@ -9,7 +9,7 @@ import (
 	"balsa/log"
 )
 
-func (r *fakeReplica) Offsets() (start, hw, end log.Offset) { return r.start, r.end, r.end }
+func (r *fakeReplica) logStart() log.Offset { return r.start }
 
 func TestRefusedProduceTellsTheLogStart(t *testing.T) {
 	for err, want := range map[*kerr.Error]int64{

@@ -104,6 +104,7 @@ type acknowledged struct {
 	acks    []share.Ack
 	types   int             // number of acknowledgement types in acks
 	topicID cluster.TopicID // the topic's id in the cluster
+	replica completeReplica // that made the change
 	change  ShareChange     // nil: nothing to wait for
 	err     error
 }
@@ -186,6 +187,7 @@ func (a *acknowledging) change(waiting context.Context, t *cluster.Topic, p *ack
 	if err != nil || len(p.acks) == 0 && !a.purge {
 		return nil, err
 	}
+	p.replica = r
 	return r.ShareAcknowledge(delivery.AcknowledgeArgs{
 		Group: a.group, Member: a.member, Acks: p.acks, Lock: a.lock, Delay: a.delay, Keep: a.keep, Cancel: a.cancel,
 		Error: a.workerError, Purge: a.purge,
@@ -300,8 +302,10 @@ func (a *acknowledging) answer(resp *kmsg.ShareAcknowledgeResponse) {
 		rp := kmsg.NewShareAcknowledgeResponseTopicPartition()
 		rp.Partition, rp.ErrorCode, rp.ErrorMessage = p.Partition, p.code(), errorMessage(p.err)
 		rp.CurrentLeader.LeaderID, rp.CurrentLeader.LeaderEpoch = -1, -1
-		if d, ok := p.change.(*delivery.Decision); ok && a.purge && p.err == nil {
-			protocol.SetCountTag(&rp.UnknownTags, protocol.TagPurge, d.Purged())
+		if a.purge && p.change != nil && p.err == nil {
+			if records, ok := p.replica.purged(p.change); ok {
+				protocol.SetCountTag(&rp.UnknownTags, protocol.TagPurge, records)
+			}
 		}
 		if isNotLeader(rp.ErrorCode) {
 			rp.CurrentLeader.LeaderID, rp.CurrentLeader.LeaderEpoch = who.otherLeader(p.topicID, p.Partition)

@@ -6,9 +6,11 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/server/delivery"
 	"balsa/server/share"
@@ -298,3 +300,19 @@ func (r *fakeReplica) shareWatching() int {
 }
 
 func (r *fakeReplica) followedBacklog(string) int64 { return r.shares.followed }
+
+func (*fakeReplica) shareUrgent(string) bool { return false }
+
+func (*fakeReplica) acquired(a ShareAcquiring) []share.Acquisition {
+	return a.(*fakeAcquiring).Acquired()
+}
+
+func (*fakeReplica) purged(ShareChange) (int64, bool) { return 0, true }
+
+func (r *fakeReplica) inspector() queueInspector { return r }
+
+func (*fakeReplica) LastTick(int64) (time.Time, bool) { return time.Time{}, true }
+
+func (*fakeReplica) states(queueing.StateQuery) (queueing.States, error) {
+	return queueing.States{}, nil
+}

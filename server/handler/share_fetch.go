@@ -54,7 +54,7 @@ type shareFetched struct {
 	cluster.TopicPartition // with the topic id that clients use
 
 	topicID   cluster.TopicID // the topic's id in the cluster
-	replica   Replica         // nil: not on this broker
+	replica   completeReplica // nil: not on this broker
 	acquiring ShareAcquiring  // nil: no records were acquired
 	response  protocol.ShareFetchPartition
 	records   []byte
@@ -180,10 +180,7 @@ func (f *shareFetching) wantsRecords() bool { return f.req.MaxRecords > 0 && f.m
 // acquireOrWait acquires records, or waits until some may be available. It returns true when the
 // request can be answered, with or without records.
 func (f *shareFetching) acquireOrWait(waiting context.Context, timeout <-chan time.Time) (done bool) {
-	w := f.broker.Partitions.NewWaitingFetch(int64(f.minBytes))
-	if ranked, ok := w.(*delivery.WaitingFetch); ok {
-		ranked.SetIdleSince(f.context.idleSince)
-	}
+	w := f.broker.partitions.newShareWaiter(int64(f.minBytes), f.context.idleSince)
 	f.findReplicas(waiting)
 	// Watching begins before acquire, so that no record that becomes available after it is missed.
 	for i := range f.results {

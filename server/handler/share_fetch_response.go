@@ -93,11 +93,10 @@ func (f *shareFetching) named() [][]*shareFetched {
 // broker cannot return them. No session releases the records of a detached member, so the member
 // returns them at the next leader.
 func (f *shareFetching) noteUnsent(p *shareFetched) {
-	d, ok := p.acquiring.(interface{ Acquired() []share.Acquisition })
-	if !ok || !share.Detached(f.member) {
+	if p.acquiring == nil || !share.Detached(f.member) {
 		return
 	}
-	for _, a := range d.Acquired() {
+	for _, a := range p.replica.acquired(p.acquiring) {
 		p.response.Unsent = append(p.response.Unsent, protocol.AcquiredRecords{
 			FirstOffset: int64(a.First), LastOffset: int64(a.Last), DeliveryCount: a.DeliveryCount,
 		})

@@ -48,8 +48,8 @@ func (rr *shareRoundRobin) order(group string, results []shareFetched) []int {
 	}
 	urgent := make([]bool, len(results))
 	for i := range results {
-		r, ok := results[i].replica.(interface{ shareUrgent(group string) bool })
-		order[i], urgent[i] = i, ok && r.shareUrgent(group)
+		r := results[i].replica
+		order[i], urgent[i] = i, r != nil && r.shareUrgent(group)
 	}
 	hash, ranks := xxhash.Sum64String(group), make([]uint64, len(results))
 	rr.mu.Lock()

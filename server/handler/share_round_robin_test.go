@@ -21,7 +21,7 @@ func TestNewShareSessionsGoRoundThePartitions(t *testing.T) {
 	}
 }
 
-type urgentReplica struct{ Replica }
+type urgentReplica struct{ completeReplica }
 
 func (urgentReplica) shareUrgent(string) bool { return true }
 

@@ -52,8 +52,7 @@ func (f *shareFetching) followedBacklog() (version int64) {
 			continue // findReplicas reports it
 		}
 		for number := range t.Partitions {
-			replica, _ := f.broker.Partitions.Get(t.ID, int32(number)) // nil if this node has none
-			if r, ok := replica.(interface{ followedBacklog(group string) int64 }); ok {
+			if r, err := f.broker.partitions.find(t.ID, int32(number)); err == nil {
 				version += r.followedBacklog(f.group)
 			}
 		}

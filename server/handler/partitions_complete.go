@@ -1,0 +1,120 @@
+package handler
+
+import (
+	"time"
+
+	"balsa/internal/rules/queueing"
+	"balsa/log"
+	"balsa/log/batch"
+	"balsa/server/cluster"
+	"balsa/server/delivery"
+	"balsa/server/partition"
+	"balsa/server/share"
+)
+
+// Partitions and Replica are released, so they cannot grow. Handlers use the complete interfaces in
+// this file. The adapters serve programs that implement only the released ones.
+
+// completePartitions is Partitions with the methods that the released interface lacks.
+type completePartitions interface {
+	Partitions
+	// find is Get.
+	find(topic cluster.TopicID, partition int32) (completeReplica, error)
+	// newShareWaiter is NewWaitingFetch with WaitingFetch.SetIdleSince.
+	newShareWaiter(minBytes int64, idleSince time.Time) Waiter
+}
+
+// completeReplica is Replica with the methods that the released interface lacks.
+type completeReplica interface {
+	Replica
+	// produceFrom is Partition.ProduceFrom.
+	produceFrom(from sender, b batch.Batch, v *partition.Verification) (Append, error)
+	// logStart returns the log start offset, or -1 if it is unknown.
+	logStart() log.Offset
+	// shareUrgent is Engine.Urgent.
+	shareUrgent(group string) bool
+	// followedBacklog is Engine.FollowedBacklog.
+	followedBacklog(group string) int64
+	// acquired is Delivery.Acquired, for a result of this replica.
+	acquired(a ShareAcquiring) []share.Acquisition
+	// purged is Decision.Purged, for a result of this replica. ok is false if it cannot purge.
+	purged(c ShareChange) (records int64, ok bool)
+	// inspector returns nil if the replica cannot be part of a queue.
+	inspector() queueInspector
+}
+
+// queueInspector answers the tagged fields of ListOffsets.
+type queueInspector interface {
+	// LastTick is Partition.LastTick.
+	LastTick(producer int64) (last time.Time, leads bool)
+	// states is Engine.States.
+	states(q queueing.StateQuery) (queueing.States, error)
+}
+
+var _ completePartitions = localPartitions{}
+
+// adaptPartitions returns p, or an adapter if p has only the released methods.
+func adaptPartitions(p Partitions) completePartitions {
+	if complete, ok := p.(completePartitions); ok {
+		return complete
+	}
+	return adaptedPartitions{p}
+}
+
+// adaptedPartitions may wrap LocalPartitions, so the adapters use every method that a result has.
+type adaptedPartitions struct{ Partitions }
+
+func (a adaptedPartitions) find(topic cluster.TopicID, p int32) (completeReplica, error) {
+	r, err := a.Get(topic, p)
+	if err != nil {
+		return nil, err
+	}
+	if complete, ok := r.(completeReplica); ok {
+		return complete, nil
+	}
+	return adaptedReplica{r}, nil
+}
+
+func (a adaptedPartitions) newShareWaiter(minBytes int64, idleSince time.Time) Waiter {
+	w := a.NewWaitingFetch(minBytes)
+	if f, ok := w.(*delivery.WaitingFetch); ok {
+		f.SetIdleSince(idleSince)
+	}
+	return w
+}
+
+type adaptedReplica struct{ Replica }
+
+// produceFrom cannot pass on the sender's rights, so forged dead letters are not marked.
+func (r adaptedReplica) produceFrom(_ sender, b batch.Batch, v *partition.Verification) (Append, error) {
+	return r.Produce(b, v)
+}
+
+func (r adaptedReplica) logStart() log.Offset {
+	known, ok := r.Replica.(interface {
+		Offsets() (start, hw, end log.Offset)
+	})
+	if !ok {
+		return -1
+	}
+	start, _, _ := known.Offsets()
+	return start
+}
+
+func (adaptedReplica) acquired(a ShareAcquiring) []share.Acquisition {
+	if d, ok := a.(interface{ Acquired() []share.Acquisition }); ok {
+		return d.Acquired()
+	}
+	return nil
+}
+
+func (adaptedReplica) purged(c ShareChange) (int64, bool) {
+	if d, ok := c.(*delivery.Decision); ok {
+		return d.Purged(), true
+	}
+	return 0, false
+}
+
+func (adaptedReplica) shareUrgent(string) bool      { return false }
+func (adaptedReplica) followedBacklog(string) int64 { return 0 }
+func (adaptedReplica) inspector() queueInspector    { return nil }
