@@ -4,4 +4,8 @@
 // history, so they need a clone that has it.
 //
 //	make compat
+//
+// With the flag -last, the tests build and try only the last release:
+//
+//	go test -tags compat ./test/compat -last
 package compat

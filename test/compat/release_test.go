@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,9 +12,12 @@ import (
 	"sync"
 	"testing"
 
+	"balsa/internal/testenv"
 	"balsa/test/harness"
 	"balsa/test/internal/releases"
 )
+
+var onlyLast = flag.Bool("last", false, "try only the last release, and build no other")
 
 // release is a version that people use.
 type release struct {
@@ -32,11 +36,37 @@ func released(t *testing.T) []releases.Release {
 	return all
 }
 
-// forEachRelease runs a test for every line of the file releases, beside the other tests.
+// position returns the index of a version among the releases.
+func position(t *testing.T, version string) int {
+	t.Helper()
+	i := slices.IndexFunc(released(t), func(r releases.Release) bool { return r.Version == version })
+	if i < 0 {
+		t.Fatalf("the file releases lacks version %s", version)
+	}
+	return i
+}
+
+// triedSince returns the releases to try, from a version on. With -last that is only the last one.
+func triedSince(t *testing.T, version string) []releases.Release {
+	t.Helper()
+	all := released(t)[position(t, version):]
+	if *onlyLast {
+		return all[len(all)-1:]
+	}
+	return all
+}
+
+// forEachRelease runs a test for every release to try, beside the other tests.
 func forEachRelease(t *testing.T, test func(t *testing.T, r release)) {
 	t.Helper()
+	forEachReleaseSince(t, released(t)[0].Version, test)
+}
+
+// forEachReleaseSince is forEachRelease without the releases before a version.
+func forEachReleaseSince(t *testing.T, version string, test func(t *testing.T, r release)) {
+	t.Helper()
 	t.Parallel()
-	for _, r := range released(t) {
+	for _, r := range triedSince(t, version) {
 		t.Run(r.Version, func(t *testing.T) { test(t, build(t, r.Version)) })
 	}
 }
@@ -59,18 +89,18 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// build takes a release's files out of the repository and compiles them, once.
+// build takes a release's files out of the repository and compiles them, once. With -last it skips
+// a test that needs an older release.
 func build(t *testing.T, version string) release {
 	t.Helper()
+	all, i := released(t), position(t, version)
+	if *onlyLast && i < len(all)-1 {
+		testenv.Skip(t, "-last leaves out release "+version)
+	}
 	building.Lock()
 	defer building.Unlock()
 	if r, ok := built[version]; ok {
 		return r
-	}
-	all := released(t)
-	i := slices.IndexFunc(all, func(r releases.Release) bool { return r.Version == version })
-	if i < 0 {
-		t.Fatalf("the file releases lacks version %s", version)
 	}
 	source, binary, err := releases.Build(all[i].Commit, builds)
 	if err != nil {

@@ -29,7 +29,7 @@ import (
 // A secure cluster of a release is killed, and comes back with one upgraded node. Then the others
 // follow. Its authority, users, ACLs, tokens and keys work as before, and so does the profile.
 func TestSecureCluster(t *testing.T) {
-	for _, r := range released(t)[1:] { // the first has no users
+	for _, r := range triedSince(t, "0.2") { // the first has no users
 		t.Run(r.Version, func(t *testing.T) { upgradeSecure(t, build(t, r.Version)) })
 	}
 }

@@ -19,10 +19,7 @@ import (
 // docs/upgrade.md describes it, except that one node is killed. Meanwhile clients write, also in
 // transactions, a consumer group reads, and workers empty a queue. No acknowledged record is lost.
 func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	for _, r := range released(t)[1:] {
-		t.Run(r.Version, func(t *testing.T) { upgradeUnderLoad(t, build(t, r.Version), current(t)) })
-	}
+	forEachReleaseSince(t, "0.2", func(t *testing.T, r release) { upgradeUnderLoad(t, r, current(t)) })
 }
 
 func upgradeUnderLoad(t *testing.T, old release, binary string) {
