@@ -22,6 +22,7 @@ type Options struct {
 	Flags  []string // more flags of `balsa server`
 	Env    []string // see Process.Env
 	SQS    bool     // serve clients of Amazon SQS
+	AMQP   bool     // serve clients of AMQP 0-9-1
 	// DataDir, if set, returns the data directory of a node; default Dir/node-N/data.
 	DataDir func(id int32) string
 	// Command, if set, returns the command line to run instead of `balsa server`.
@@ -35,6 +36,7 @@ type Node struct {
 	ID      int32
 	Address string // host:port for Kafka clients
 	SQS     string // host:port for clients of Amazon SQS; empty without Options.SQS
+	AMQP    string // host:port for clients of AMQP; empty without Options.AMQP
 	DataDir string
 }
 
@@ -86,6 +88,14 @@ func newNode(o Options, id int32, port, sqsPort int, peers []string) (*Node, err
 	if o.SQS {
 		n.SQS = fmt.Sprintf("127.0.0.1:%d", sqsPort)
 		n.Argv = append(n.Argv, "--sqs-listen", n.SQS)
+	}
+	if o.AMQP {
+		ports, err := FreePorts(1)
+		if err != nil {
+			return nil, err
+		}
+		n.AMQP = fmt.Sprintf("127.0.0.1:%d", ports[0])
+		n.Argv = append(n.Argv, "--amqp-listen", n.AMQP)
 	}
 	n.Argv = append(n.Argv, o.Flags...)
 	if o.Command != nil {
