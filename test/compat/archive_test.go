@@ -21,9 +21,6 @@ import (
 	"balsa/test/harness"
 )
 
-// beforeLeases is the release that has an archive, but neither leases nor timelines.
-const beforeLeases = "0.3"
-
 // archived is a cluster with a folder as its archive.
 type archived struct {
 	*upgrade
@@ -32,20 +29,21 @@ type archived struct {
 	lines  map[string]int64 // the records that write has sent, by topic
 }
 
-func newArchived(t *testing.T) *archived {
+func newArchived(t *testing.T, r release) *archived {
 	t.Helper()
-	u := &upgrade{fixture.New(t, fixture.Options{Name: "archive"}), build(t, beforeLeases), current(t)}
+	u := &upgrade{fixture.New(t, fixture.Options{Name: "archive"}), r, current(t)}
 	return &archived{upgrade: u, folder: filepath.Join(u.Dir, "archive"), lines: map[string]int64{}}
 }
 
 // TestArchive restores the archive of a release with this version. Then it upgrades the cluster
 // under load, takes one node back to the release and forward again, and restores once more.
-func TestArchive(t *testing.T) {
-	t.Parallel()
+func TestArchive(t *testing.T) { forEachReleaseSince(t, withArchive, upgradeArchive) }
+
+func upgradeArchive(t *testing.T, old release) {
 	for _, mode := range []string{"plain", "encrypted"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			a := newArchived(t)
+			a := newArchived(t, old)
 			if mode == "encrypted" {
 				a.makeKey()
 			}
@@ -61,7 +59,7 @@ func TestArchive(t *testing.T) {
 			a.reads("deleted", a.lines["deleted"])
 
 			a.change(a.Cluster.Node(3), a.release.binary, load)
-			a.awaitVerified("point") // the release writes rounds that no lease knows
+			a.awaitVerified("point") // a release without leases writes rounds that no lease knows
 			a.change(a.Cluster.Node(3), a.binary, load)
 			a.Must(load.Stop(a.Within(timeout)))
 			a.AwaitConfirmed()
@@ -87,6 +85,9 @@ func (a *archived) checkReleasedBackup(load *crash.Load) {
 	a.old("queue", "create", "jobs", "--partitions", "1")
 	a.old("queue", "send", "jobs", "done", "waiting")
 	a.old("queue", "receive", "jobs", "--ack")
+	if a.release.since(a.T, withAMQP) {
+		newExchanges(a.upgrade)
+	}
 	for _, topic := range []string{"events", "deleted"} {
 		a.createTiered(topic, 1)
 		a.write(topic)
@@ -114,14 +115,15 @@ func (a *archived) checkReleasedBackup(load *crash.Load) {
 	})
 }
 
-// TestImageOfRelease starts this version on an image of a node that still runs the release. No
-// lease tells the two apart, so the archive's objects must.
-func TestImageOfRelease(t *testing.T) {
-	t.Parallel()
+// TestImageOfRelease starts this version on an image of a node that still runs the release. If the
+// release has no leases, the archive's objects must tell the two apart.
+func TestImageOfRelease(t *testing.T) { forEachReleaseSince(t, withArchive, startImage) }
+
+func startImage(t *testing.T, old release) {
 	for _, backup := range []string{"--backup=true", "--backup=false"} {
 		t.Run(backup, func(t *testing.T) {
 			t.Parallel()
-			a := newArchived(t)
+			a := newArchived(t, old)
 			a.Use("", a.options(1, a.release.binary, backup))
 			a.createTiered("events", 1)
 			a.write("events")
@@ -136,7 +138,9 @@ func TestImageOfRelease(t *testing.T) {
 			clone.Use("", o)
 			clone.AwaitLease(clone.Cluster.Nodes[0], true)
 			clone.reads("events", imaged)
-			if _, err := os.Stat(filepath.Join(a.folder, "leases")); !os.IsNotExist(err) {
+			if old.since(t, withLeases) {
+				a.AwaitLease(a.Cluster.Nodes[0], false)
+			} else if _, err := os.Stat(filepath.Join(a.folder, "leases")); !os.IsNotExist(err) {
 				t.Errorf("the clone has written a lease: %v", err)
 			}
 			a.reads("events", a.lines["events"])
@@ -153,7 +157,9 @@ func (a *archived) makeKey() {
 
 func (a *archived) options(nodes int, binary string, flags ...string) harness.Options {
 	common := []string{"--archive", a.folder, "--admin-listen", "none"}
-	return harness.Options{Nodes: nodes, Binary: binary, Flags: slices.Concat(common, a.key, flags)}
+	return harness.Options{
+		Nodes: nodes, Binary: binary, AMQP: a.release.since(a.T, withAMQP), Flags: slices.Concat(common, a.key, flags),
+	}
 }
 
 // from adds the flags that name the backup to a command.
@@ -170,6 +176,7 @@ func (a *archived) beside(t *testing.T, name string) *archived {
 }
 
 // restored restores the backup to one node with an archive of its own, and checks that node.
+// The AMQP data is the same at every point that is restored.
 func (a *archived) restored(name string, flags []string, check func(*archived)) {
 	a.Run(name, func(t *testing.T) {
 		r := a.beside(t, name)
@@ -181,6 +188,9 @@ func (a *archived) restored(name string, flags []string, check func(*archived)) 
 		o.DataDir = func(int32) string { return data }
 		r.Use("", o)
 		check(r)
+		if r.release.since(t, withAMQP) {
+			exchanges{}.goOn(r.upgrade)
+		}
 	})
 }
 
@@ -197,7 +207,7 @@ func (a *archived) change(node *harness.Node, binary string, load *crash.Load) {
 }
 
 // awaitVerified waits until a time in the output of `balsa backup verify` is after the present
-// moment, and returns it. The nodes cannot tell, because those of the release confirm no point.
+// moment, and returns it. The nodes cannot tell, because those of release 0.3 confirm no point.
 func (a *archived) awaitVerified(field string) (at time.Time) {
 	a.Helper()
 	now := time.Now()
@@ -270,8 +280,13 @@ func (a *archived) reads(topic string, want int64) {
 	}
 }
 
+// hasTopics expects exactly these topics, beside those of the AMQP queues.
 func (a *archived) hasTopics(want ...string) {
 	a.Helper()
+	if a.release.since(a.T, withAMQP) {
+		want = append(want, exchangeTopics()...)
+	}
+	slices.Sort(want)
 	topics, err := a.Admin.ListTopics(a.Within(timeout))
 	if a.Must(err); !slices.Equal(topics.Names(), want) {
 		a.Errorf("the cluster has the topics %v, want %v", topics.Names(), want)

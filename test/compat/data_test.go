@@ -5,6 +5,8 @@ package compat
 import (
 	"context"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -33,11 +35,17 @@ func TestData(t *testing.T) {
 	binary := current(t)
 	forEachRelease(t, func(t *testing.T, r release) {
 		u := &upgrade{fixture.New(t, fixture.Options{Name: "compat"}), r, binary}
-		u.Use("", harness.Options{Nodes: 3, Binary: r.binary, SQS: !r.first(t), Flags: []string{"--log-level", "warn"}})
+		u.Use("", harness.Options{
+			Nodes: 3, Binary: r.binary, SQS: !r.first(t), AMQP: r.since(t, withAMQP),
+			Flags: []string{"--log-level", "warn"},
+		})
 		topics, queue, transactions := newTopics(u), newQueue(u), newTransactions(u)
 		var later []interface{ goOn(*upgrade) }
 		if !r.first(t) {
 			later = append(later, newRouting(u), newSQSQueues(u))
+		}
+		if r.since(t, withAMQP) {
+			later = append(later, newExchanges(u))
 		}
 		before := u.look()
 
@@ -117,8 +125,8 @@ func (u *upgrade) command(binary string, args []string) (out string) {
 }
 
 // views has the commands that show the stored data.
-func views() []string {
-	return []string{
+func (u *upgrade) views() []string {
+	views := []string{
 		"consume none gzip snappy lz4 zstd --exit -o json",
 		"consume segments --exit -o json",
 		"consume transactions --exit -o json",
@@ -131,32 +139,62 @@ func views() []string {
 		"queue stats jobs -o json",
 		"queue dead-letters jobs -o json",
 	}
+	if u.release.since(u.T, withAMQP) {
+		views = append(views, "exchange list -o json", "queue peek shop--invoices -o json",
+			"queue peek shop--dead -o json", "queue peek shop--rest -o json")
+	}
+	return views
 }
+
+// holderName matches the client id and the host of a worker that holds a message. A new leader
+// knows only the member id, which follows in parentheses.
+var holderName = regexp.MustCompile(`("holder":")[^"(]*(\()`)
 
 // look runs released commands, because those have to keep working, too.
 func (u *upgrade) look() map[string][]string {
 	u.Helper()
 	seen := map[string][]string{}
-	for _, view := range views() {
-		lines := strings.Split(u.old(strings.Fields(view)...), "\n")
-		lines = slices.DeleteFunc(lines, changes)
+	for _, view := range u.views() {
+		lines := strings.Split(holderName.ReplaceAllString(u.old(strings.Fields(view)...), "$1$2"), "\n")
+		lines = slices.DeleteFunc(withoutActivity(lines), changes)
 		slices.Sort(lines) // records of several partitions come in any order
 		seen[view] = lines
 	}
 	return seen
 }
 
-// changes says whether a line may differ: it has a leader, an age, or a number that the release
-// printed wrong. The first release counted delayed messages as waiting.
+// withoutActivity removes the fields of indented JSON that show recent traffic. The nodes measure
+// it all the time, and do not store it.
+func withoutActivity(lines []string) (kept []string) {
+	names := []string{"history", "in_per_second", "out_per_second", "trend", "since", "workers", "worker_list"}
+	for i := 0; i < len(lines); i++ {
+		indent, rest, _ := strings.Cut(lines[i], `"`)
+		name, value, _ := strings.Cut(rest, `": `)
+		if !slices.Contains(names, name) {
+			kept = append(kept, lines[i])
+		} else if value == "{" || value == "[" {
+			closes := func(line string) bool { return !strings.HasPrefix(line, indent+" ") }
+			i += 1 + slices.IndexFunc(lines[i+1:], closes)
+		}
+	}
+	return kept
+}
+
+// changes says whether a line may differ: it has a leader, an age, a size on disk, or a number that
+// the release printed wrong. Sizes change with compaction and with a queue's internal entries. The
+// first release counted delayed messages as waiting.
 func changes(line string) bool {
-	names := []string{`"leader`, `"isr"`, `"coordinator`, `"preferred`, `_seconds"`, `"waiting"`, `"delayed"`}
+	names := []string{
+		`"leader`, `"isr"`, `"coordinator`, `"preferred`, `_seconds"`, `"waiting":`, `"delayed":`,
+		` "bytes": `, ` "local_bytes": `,
+	}
 	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(line, name) })
 }
 
 // missing returns an error with the lines that the released version showed before, but not now.
 // Additional lines are allowed, for example a new config.
 func missing(before, now map[string][]string) error {
-	for _, view := range views() {
+	for _, view := range slices.Sorted(maps.Keys(before)) {
 		var gone []string
 		for _, line := range before[view] {
 			i, found := slices.BinarySearch(now[view], line)

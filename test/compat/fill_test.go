@@ -41,7 +41,7 @@ func newTopics(u *upgrade) *topics {
 		&kgo.Record{Topic: "compacted", Key: []byte("compacted-7")}).FirstErr())
 	u.old("consume", "none", "--group", "readers", "--max", "50")
 
-	value := "123456"
+	value := "123456789" // no record expires during the test
 	_, err := u.Admin.AlterBrokerConfigs(u.Within(timeout),
 		[]kadm.AlterConfig{{Op: kadm.SetConfig, Name: "log.retention.ms", Value: &value}})
 	u.Must(err)

@@ -19,6 +19,13 @@ import (
 
 var onlyLast = flag.Bool("last", false, "try only the last release, and build no other")
 
+// The first releases with a feature.
+const (
+	withArchive = "0.3"
+	withLeases  = "0.4" // of the archive
+	withAMQP    = "0.4"
+)
+
 // release is a version that people use.
 type release struct {
 	version string
@@ -115,6 +122,12 @@ func build(t *testing.T, version string) release {
 func (r release) first(t *testing.T) bool {
 	t.Helper()
 	return r.version == released(t)[0].Version
+}
+
+// since says whether this release is the given version or a later one.
+func (r release) since(t *testing.T, version string) bool {
+	t.Helper()
+	return position(t, r.version) >= position(t, version)
 }
 
 // current builds the version under test.
