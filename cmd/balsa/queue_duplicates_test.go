@@ -13,10 +13,19 @@ func TestDuplicateIsNotCalledSent(t *testing.T) {
 	k.says("", send+"--delay 2s x", "not stored: jobs/0@0 has this id\n", "!sent", "!due")
 	k.says("", send+"-q x", "not stored: jobs/0@0")
 	k.says("", send+"-q --ids x", "jobs/0@0  x\n", "not stored: jobs/0@0")
-	k.says("", send+"-o json x", `"records": 0`, `"duplicates": 1`)
+	k.says("", send+"-o json x", `"records": 0`, `"duplicates": 1`, `"first_offset": 0`)
 	k.says("b\nc\nb\nb\n", "queue send jobs", "sent 2 messages", "not stored: 2 duplicates")
 	k.says("b\nd\n", "produce jobs", "produced 1 record ", "not stored: 1 duplicate ")
 	k.says("b\n", "produce jobs -p 0", "counts them as produced")
+
+	k.must("", "queue", "create", "once", "-p", "1", "--deduplicate", "content")
+	k.must("a\nb\nc\n", "queue", "send", "once")
+	k.says("d\nb\n", "queue send once -o json", `"first_offset": 3,`, `"last_offset": 3,`, `"records": 1`)
+	for _, command := range []string{"queue send once -o json", "produce once -o json"} {
+		k.says("c\n", command, `"first_offset": 2,`, `"last_offset": 2,`, `"duplicates": 1`, `!"records": 1`)
+		k.says("d\nb\nc\n", command, `"first_offset": 1,`, `"last_offset": 3,`, `"duplicates": 3`)
+	}
+	k.says("b\ne\n", "queue send once -o json", `!"first_offset": 1,`, `"records": 1`)
 }
 
 func TestPointlessFlagsOfSend(t *testing.T) {

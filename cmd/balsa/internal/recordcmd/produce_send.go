@@ -127,7 +127,9 @@ type Tally struct {
 	partitions map[int32]offsetRange
 }
 
-// offsetRange has the offsets of the records that one partition got from this process.
+// offsetRange has the offsets of the records that one partition got from this process. If all were
+// duplicates, Records is 0 and the offsets are those of the originals. So a script that repeats a
+// send learns where its message is.
 type offsetRange struct {
 	First   int64 `json:"first_offset"`
 	Last    int64 `json:"last_offset"`
@@ -155,14 +157,20 @@ func (t *Tally) Done(record *kgo.Record, err error) {
 	if t.Stored != nil {
 		t.Stored(record)
 	}
+	seen, ok := t.partitions[record.Partition]
 	if duplicate {
 		t.duplicates++
+		if !ok {
+			seen.First, seen.Last = record.Offset, record.Offset
+		} else if seen.Records == 0 {
+			seen.First, seen.Last = min(seen.First, record.Offset), max(seen.Last, record.Offset)
+		}
+		t.partitions[record.Partition] = seen
 		return
 	}
 	t.records++
 	t.bytes += int64(len(record.Key) + len(record.Value))
-	seen, ok := t.partitions[record.Partition]
-	if !ok {
+	if seen.Records == 0 {
 		seen.First = record.Offset
 	}
 	seen.Last = record.Offset
