@@ -128,3 +128,22 @@ func TestProducerWaitsForTheBatchesBehindAFailedOne(t *testing.T) {
 		}
 	})
 }
+
+// Between a leader's two epochs, another leader may have stored the same batch.
+func TestBatchCheckedInAnEarlierEpochIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		earlier := f.partition().Leadership()
+		f.restartWithFaults()
+		defer f.stop()
+		p := f.partition()
+		a := &Append{partition: p, batch: records(t, 9, 0, 0, "a")}
+		a.header = a.batch.Header()
+		p.mu.Lock()
+		p.propose(p.group.Load(), earlier, a)
+		p.mu.Unlock()
+		if _, err := a.Wait(t.Context()); !errors.Is(err, kerr.NotLeaderForPartition) {
+			t.Errorf("a batch of epoch %d in epoch %d: %v", earlier.Epoch, p.Leadership().Epoch, err)
+		}
+	})
+}
