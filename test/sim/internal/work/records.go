@@ -68,6 +68,10 @@ func pointers(configs map[string]string) map[string]*string {
 // newRecord returns a record with a random key, and its event. Each key has one partition.
 func (c *Client) newRecord() (*kgo.Record, history.Event) {
 	key := rand.IntN(8)
+	if c.Has(plan.Compaction) {
+		// Keys go out of use. Otherwise a new value would hide a deleted one that has returned.
+		key += int(c.History.Now() / time.Second)
+	}
 	e := history.Event{Op: history.Send, ID: c.newID(), Key: fmt.Sprint("k", key), Partition: int32(key % c.Partitions), Offset: -1}
 	if c.Has(plan.Compaction) && rand.IntN(5) == 0 {
 		e.Label = history.Tombstone
