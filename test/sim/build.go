@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"go/version"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -59,7 +60,7 @@ func (s *session) goroot() (string, error) {
 }
 
 // build compiles the program that runs one plan. changed has files of the module with other
-// contents, by their paths.
+// contents, by their absolute paths.
 func (s *session) build(changed map[string]string, race bool) (binary string, err error) {
 	goroot, err := s.goroot()
 	if err != nil {
@@ -69,9 +70,7 @@ func (s *session) build(changed map[string]string, race bool) (binary string, er
 	if err != nil {
 		return "", err
 	}
-	for path, content := range changed {
-		files[filepath.Join(s.root, path)] = content
-	}
+	maps.Copy(files, changed)
 	dir, err := os.MkdirTemp(s.scratch, "build")
 	if err != nil {
 		return "", err

@@ -3,7 +3,7 @@
 //
 //	make sim                         new seeds
 //	make sim SEED=7                  one seed, ten times
-//	make sim SIMFLAGS='-undone "*"'  how many mended faults does it find again?
+//	make planted                     does each planted fault fail its checks?
 //	make sim SIMFLAGS=-scale         how do the costs grow with the number of nodes?
 package main
 
@@ -48,7 +48,7 @@ type flags struct {
 	seed, first      uint64
 	count            int
 	plan, undone     string
-	limit            time.Duration
+	savePlan         bool
 	all, cases, race bool
 	archive, rules   bool
 	real             string
@@ -64,8 +64,8 @@ func main() {
 	flag.StringVar(&f.plan, "plan", "", "run the plan in this `file` again and again")
 	flag.Uint64Var(&f.first, "from", 0, "the first seed (default: a random one)")
 	flag.IntVar(&f.count, "count", 0, "number of runs (default: 300 seeds, or one plan 10 times)")
-	flag.StringVar(&f.undone, "undone", "", "undo each fix in test/sim/undone that matches this `pattern`, and look for its fault")
-	flag.DurationVar(&f.limit, "limit", undoneLimit, "how long -undone looks for each fault")
+	flag.StringVar(&f.undone, "undone", "", "plant and find the faults in test/sim/undone that match this `pattern`")
+	flag.BoolVar(&f.savePlan, "save-plan", false, "with -undone: search the seeds for a plan that finds the fault")
 	flag.BoolVar(&f.cases, "cases", false, "run the plans in test/sim/cases, which have shown faults")
 	flag.StringVar(&f.real, "real", "", "run the `streams` or the `queues` of the plans against real processes")
 	flag.BoolVar(&f.scale, "scale", false, "measure traffic, memory and recovery of clusters of several sizes")
@@ -73,7 +73,7 @@ func main() {
 	flag.IntVar(&f.replicas, "replicas", 300, "replicas on each node, for -scale")
 	flag.BoolVar(&f.archive, "archive", false, "leave out the seeds whose plans have no archive")
 	flag.BoolVar(&f.rules, "rules", false, "leave out the seeds whose plans have no queue with limits, priorities or other rules")
-	flag.StringVar(&s.with, "with", "", "run only the works with one of these `options`, such as far-jobs,slow-workers")
+	flag.StringVar(&s.with, "with", "", "run only the workloads with one of these `options` or kinds, as in sqs,fifo")
 	flag.BoolVar(&f.all, "all", false, "go on after a failure, and explain none")
 	flag.BoolVar(&f.race, "race", false, "with the race detector")
 	flag.BoolVar(&s.keep, "keep", false, "also keep the logs of runs that pass")
@@ -101,7 +101,7 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 	defer os.RemoveAll(s.scratch)
 	f.first = cmp.Or(f.first, 1_000_000+rand.Uint64N(1<<40))
 	if f.undone != "" {
-		return s.measureUndone(ctx, f.undone, f.first, f.limit)
+		return s.undone(ctx, f)
 	}
 	if f.scale {
 		runs, err := s.measureSizes(ctx, f.nodes, f.replicas)
@@ -128,6 +128,25 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 	return s.search(ctx, inBubble(binary), plans, f.all)
 }
 
+// undone carries out the flag -undone.
+func (s *session) undone(ctx context.Context, f flags) error {
+	patches, err := readPatches(s.root, f.undone)
+	if err != nil {
+		return err
+	}
+	if !f.savePlan {
+		return s.findPlanted(ctx, patches)
+	}
+	if len(patches) > 1 {
+		return fmt.Errorf("-save-plan takes one patch, but %s matches %d", f.undone, len(patches))
+	}
+	plans, err := s.plans(f)
+	if err != nil {
+		return err
+	}
+	return s.savePlan(ctx, patches[0], plans)
+}
+
 // plans returns the plans that the flags ask for, and says which they are.
 func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	p := slices.Collect(seeds(f.seed, 1, f.race))[0]
@@ -148,7 +167,8 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 		fmt.Printf("%d seeds from %d on\n", count, f.first)
 		if f.archive || f.rules {
 			unwanted := func(p *plan.Plan) bool { return f.archive && p.Archive == nil || f.rules && !p.HasRules() }
-			return slices.Values(slices.DeleteFunc(slices.Collect(seeds(f.first, count, f.race)), unwanted)), nil
+			wanted := slices.DeleteFunc(slices.Collect(seeds(f.first, count, f.race)), unwanted)
+			return s.only(slices.Values(wanted)), nil
 		}
 		return s.only(seeds(f.first, count, f.race)), nil
 	}

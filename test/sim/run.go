@@ -133,15 +133,15 @@ func seeds(first uint64, count int, race bool) iter.Seq[*plan.Plan] {
 	}
 }
 
-// only reduces plans to the works that have an option of the flag -with, and leaves out plans
-// without any.
+// only reduces plans to the works that have an option or kind that the flag -with names. It leaves
+// out plans without any.
 func (s *session) only(plans iter.Seq[*plan.Plan]) iter.Seq[*plan.Plan] {
 	if s.with == "" {
 		return plans
 	}
 	options := strings.Split(s.with, ",")
 	wanted := func(w plan.Work) bool {
-		return slices.ContainsFunc(options, func(o string) bool { return w.Has(plan.Option(o)) })
+		return slices.ContainsFunc(options, func(o string) bool { return w.Has(plan.Option(o)) || o == string(w.Kind) })
 	}
 	return func(yield func(*plan.Plan) bool) {
 		for p := range plans {

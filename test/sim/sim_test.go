@@ -2,9 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -14,26 +11,6 @@ import (
 	"balsa/test/sim/internal/director"
 	"balsa/test/sim/internal/plan"
 )
-
-// If this fails, the code that a patch changes has moved. Let the patch cause the same fault there.
-func TestUndonePatchesApply(t *testing.T) {
-	patches, _ := filepath.Glob("undone/*.patch")
-	if len(patches) < 25 {
-		t.Errorf("only %d patches", len(patches))
-	}
-	for _, patch := range patches {
-		patch, _ = filepath.Abs(patch)
-		changed, err := applied("../..", t.TempDir(), patch)
-		for path, content := range changed {
-			if before, _ := os.ReadFile(filepath.Join("../..", path)); string(before) == content {
-				err = errors.New("no change in " + path)
-			}
-		}
-		if err != nil {
-			t.Errorf("%s: %v", filepath.Base(patch), err)
-		}
-	}
-}
 
 func TestCasesSayWhatTheyAreAbout(t *testing.T) {
 	cases, err := (&session{root: "../.."}).cases()

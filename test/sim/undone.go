@@ -4,100 +4,188 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"iter"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"balsa/test/internal/check"
+	"balsa/test/sim/internal/director"
+	"balsa/test/sim/internal/plan"
 )
 
-// undoneLimit is how long the simulation may look for each fault.
-const undoneLimit = 5 * time.Minute
+// Any change of the code changes the order of goroutines, so a saved plan does not show its fault
+// in every run. A plan is saved only if it shows the fault again within ordersToSave further orders.
+// After that it gets many more tries.
+const (
+	ordersToSave = 3
+	ordersToFind = 100
+)
 
-// measureUndone undoes each fix whose patch matches a pattern, and runs seeds until one fails.
-func (s *session) measureUndone(ctx context.Context, pattern string, first uint64, limit time.Duration) error {
-	patches, err := filepath.Glob(filepath.Join(s.root, "test/sim/undone", pattern+".patch"))
-	if err != nil || len(patches) == 0 {
-		return fmt.Errorf("test/sim/undone has no patch %s.patch", pattern)
-	}
-	found := 0
-	for _, patch := range patches {
-		changed, err := applied(s.root, s.scratch, patch)
-		if err != nil {
-			return err
-		}
-		name := strings.TrimSuffix(filepath.Base(patch), ".patch")
-		// A data race may have no effect on one processor, so the race detector looks, too.
-		ok, err := s.lookFor(ctx, name, changed, false, first, limit-limit/5)
-		if err == nil && !ok {
-			ok, err = s.lookFor(ctx, name, changed, true, first, limit/5)
+// findPlanted plants the fault of each patch in turn. It fails unless every check that a patch
+// names fails with the patch, and passes without it.
+func (s *session) findPlanted(ctx context.Context, patches []*patch) error {
+	unpatched := sync.OnceValues(func() (string, error) { return s.build(nil, false) })
+	var missed []string
+	simulated := 0
+	for _, p := range patches {
+		began := time.Now()
+		evidence, err := s.find(ctx, p, unpatched)
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
 		if err != nil {
-			return err
+			fmt.Printf("%s: MISSED: %v\n", p.name(), err)
+			missed = append(missed, p.name())
+			continue
 		}
-		if ok {
-			found++
+		fmt.Printf("%s: found in %.0f s: %s\n", p.name(), time.Since(began).Seconds(), strings.Join(evidence, "; "))
+		if len(p.violations) > 0 {
+			simulated++
 		}
 	}
-	fmt.Printf("found %d of %d\n", found, len(patches))
+	fmt.Printf("found %d of %d planted faults, %d of them with the simulation\n",
+		len(patches)-len(missed), len(patches), simulated)
+	if len(missed) > 0 {
+		return fmt.Errorf("missed %s", strings.Join(missed, ", "))
+	}
 	return nil
 }
 
-// lookFor runs seeds on changed code until one fails or the limit is over, and prints the result.
-func (s *session) lookFor(ctx context.Context, name string, changed map[string]string, race bool, first uint64, limit time.Duration) (found bool, err error) {
-	binary, err := s.build(changed, race)
+// find runs the checks of one patch, and describes how each has failed.
+func (s *session) find(ctx context.Context, p *patch, unpatched func() (string, error)) (evidence []string, _ error) {
+	changed, err := p.apply(s.root, s.scratch)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	defer os.RemoveAll(filepath.Dir(binary))
-	if race {
-		name += "-race"
-	}
-	within, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	began, runs := time.Now(), 0
-	for r := range s.runAll(within, inBubble(binary), s.only(seeds(first, math.MaxInt32, race))) {
-		if runs++; r.failed() {
-			fmt.Printf("%s found after %v, in run %d: %s; see %s\n", name, time.Since(began).Round(time.Second), runs, r.headline(), s.save(r, "-"+name))
-			return true, nil
+	for _, test := range p.tests {
+		if err := s.findWithTest(ctx, test, changed); err != nil {
+			return nil, err
 		}
+		evidence = append(evidence, test.name+" fails")
 	}
-	fmt.Printf("%s missed in %d runs\n", name, runs)
-	return false, ctx.Err()
+	if len(p.violations) == 0 {
+		return evidence, nil
+	}
+	saved, err := director.ReadPlan(p.planFile())
+	if err != nil {
+		return nil, err
+	}
+	sound, err := unpatched()
+	if err != nil {
+		return nil, err
+	}
+	faulty, err := s.build(changed, false)
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(filepath.Dir(faulty))
+	runs, err := s.findWithPlan(ctx, saved, p.violations, inBubble(faulty), inBubble(sound))
+	return append(evidence, fmt.Sprintf("%q in run %d", p.violations, runs)), err
 }
 
-var patchedFile = regexp.MustCompile(`(?m)^\+\+\+ b/(.+)$`)
+// findWithPlan returns how many runs of a plan it took to show the violations. Others do not count:
+// a crash says nothing about the check for lost records.
+func (s *session) findWithPlan(
+	ctx context.Context, p *plan.Plan, want []check.Kind, faulty, sound runner,
+) (int, error) {
+	found := s.firstShowing(ctx, faulty, repeat(p, ordersToFind), want)
+	if found == nil {
+		return 0, fmt.Errorf("%d runs of the plan do not show %q", ordersToFind, want)
+	}
+	if control := s.runPlan(ctx, sound, found.plan); control.failed() {
+		return 0, fmt.Errorf("the plan also fails without the patch: %s", control.headline())
+	}
+	return int(found.plan.Order-p.Order) + 1, nil
+}
 
-// applied returns the files that a patch changes, with their new contents. The module at root stays
-// as it is.
-func applied(root, scratch, patch string) (map[string]string, error) {
-	text, err := os.ReadFile(patch)
-	if err != nil {
-		return nil, err
-	}
-	dir, err := os.MkdirTemp(scratch, "patched")
-	if err != nil {
-		return nil, err
-	}
-	changed := map[string]string{}
-	for _, match := range patchedFile.FindAllStringSubmatch(string(text), -1) {
-		changed[match[1]] = ""
-		source, err := os.ReadFile(filepath.Join(root, match[1]))
-		copied := filepath.Join(dir, match[1])
-		if err := errors.Join(err, os.MkdirAll(filepath.Dir(copied), 0o700), os.WriteFile(copied, source, 0o600)); err != nil {
-			return nil, err
+// firstShowing returns the first run with all the wanted violations, or nil.
+func (s *session) firstShowing(ctx context.Context, with runner, plans iter.Seq[*plan.Plan], want []check.Kind) *run {
+	for r := range s.runAll(ctx, with, plans) {
+		_ = os.RemoveAll(string(r.dir))
+		if r.shows(want) {
+			return r
 		}
 	}
-	if _, err := command(dir, "git", "apply", patch); err != nil {
-		return nil, err
+	return nil
+}
+
+func (r *run) shows(kinds []check.Kind) bool {
+	return !slices.ContainsFunc(kinds, func(k check.Kind) bool { return r.Violations.Count(k) == 0 })
+}
+
+func (s *session) findWithTest(ctx context.Context, test namedTest, changed map[string]string) error {
+	switch failure, err := s.runTest(ctx, test, changed); {
+	case err != nil:
+		return err
+	case failure == "":
+		return fmt.Errorf("%s passes with the patch", test.name)
 	}
-	for path := range changed {
-		content, err := os.ReadFile(filepath.Join(dir, path))
-		if err != nil {
-			return nil, err
+	failure, err := s.runTest(ctx, test, nil)
+	if failure != "" {
+		return fmt.Errorf("%s also fails without the patch:\n%s", test.name, failure)
+	}
+	return err
+}
+
+// runTest runs a test on changed code, and returns its output if it fails. It returns an error if
+// the test does not start, for example because the code does not compile.
+func (s *session) runTest(ctx context.Context, test namedTest, changed map[string]string) (failure string, _ error) {
+	dir, err := os.MkdirTemp(s.scratch, "test")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(dir)
+	overlay, err := writeOverlay(dir, changed)
+	if err != nil {
+		return "", err
+	}
+	cmd := exec.CommandContext(ctx, "go", "test", "-v", "-count=1", "-failfast", "-vet=off", "-tags=e2e",
+		"-timeout=2m", "-run=^"+test.name+"$", test.pkg)
+	cmd.Dir = s.root
+	// An end-to-end test must build its own binary, with the same overlay.
+	cmd.Env = append(cmd.Environ(), "BALSA_BINARY=", "GOFLAGS="+os.Getenv("GOFLAGS")+" '-overlay="+overlay+"'")
+	out, err := cmd.CombinedOutput()
+	if !strings.Contains(string(out), "=== RUN   "+test.name+"\n") {
+		return "", fmt.Errorf("%s did not run:\n%s", test.name, out)
+	}
+	if err != nil {
+		failure = string(out)
+	}
+	return failure, nil
+}
+
+// savePlan runs plans with a patch until one shows the patch's violations twice, and saves that plan
+// beside the patch.
+func (s *session) savePlan(ctx context.Context, p *patch, plans iter.Seq[*plan.Plan]) error {
+	if len(p.violations) == 0 {
+		return fmt.Errorf("%s names no Violation to look for", p.path)
+	}
+	changed, err := p.apply(s.root, s.scratch)
+	if err != nil {
+		return err
+	}
+	binary, err := s.build(changed, false)
+	if err != nil {
+		return err
+	}
+	for r := range s.runAll(ctx, inBubble(binary), plans) {
+		if !r.failed() {
+			continue
 		}
-		changed[path] = string(content)
+		fmt.Printf("%s; see %s\n", r.headline(), s.save(r, "-"+p.name()))
+		next := *r.plan
+		next.Order++
+		again := repeat(&next, ordersToSave)
+		if r.shows(p.violations) && s.firstShowing(ctx, inBubble(binary), again, p.violations) != nil {
+			r.plan.About = p.about
+			fmt.Println("saving the plan as", p.planFile())
+			return director.WritePlan(p.planFile(), r.plan)
+		}
 	}
-	return changed, nil
+	return errors.Join(ctx.Err(), fmt.Errorf("no plan shows %q twice", p.violations))
 }

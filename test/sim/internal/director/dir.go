@@ -36,8 +36,11 @@ func (d Dir) WritePlan(p *plan.Plan) error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return err
 	}
-	return writeJSON(d.PlanFile(), p)
+	return WritePlan(d.PlanFile(), p)
 }
+
+// WritePlan writes a file such as PlanFile.
+func WritePlan(path string, p *plan.Plan) error { return writeJSON(path, p) }
 
 // ReadPlan reads PlanFile.
 func (d Dir) ReadPlan() (*plan.Plan, error) { return ReadPlan(d.PlanFile()) }
