@@ -341,6 +341,9 @@ func TestDecodeAmplification(t *testing.T) {
 		if version > 0 && version < req.MaxVersion() && before.IsFlexible() == req.IsFlexible() {
 			return
 		}
+		if testing.Short() && version < req.MaxVersion() {
+			return
+		}
 		s := shapes[key]
 		for which := 1; which <= 6; which++ {
 			left := which

@@ -78,6 +78,7 @@ func newStuckTransfer(t *testing.T) *stuckTransfer {
 }
 
 func TestCloseDuringTransferIsNoBusyLoop(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStuckTransfer(t)
 		defer s.stop()
@@ -108,6 +109,7 @@ func TestCloseDoesNotBrake(t *testing.T) {
 }
 
 func TestUnreadableEntryDuringTransferIsNoBusyLoop(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStuckTransfer(t)
 		defer s.stop()

@@ -56,6 +56,7 @@ func TestCandidatesThatRefuseOneAnother(t *testing.T) {
 // On a slow disk an election can take longer than the time between two candidates. They must not
 // end each other's elections again and again.
 func TestElectionsOnSlowDisks(t *testing.T) {
+	t.Parallel()
 	for _, delay := range []time.Duration{50 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			c, _ := newBubbleCluster(t, 3, everyAppend, Timing{})

@@ -215,6 +215,7 @@ func TestRestartedReplicaSavesNoCheckpointAtOnce(t *testing.T) {
 // A node that is killed again and again, each time before a checkpoint is due, must not read more
 // at each start.
 func TestRepeatedKillsDoNotLengthenTheStart(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 1, everyAppend, quick)
 		defer c.stop()

@@ -38,6 +38,7 @@ func (f *fleet) preferred(epoch log.Epoch) func(int) (NodeID, log.Epoch) {
 }
 
 func TestManyGroupsNeedOneElectionEach(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 300
 		f := newFleet(t, 3, slowTerms)
@@ -68,6 +69,7 @@ func TestManyGroupsNeedOneElectionEach(t *testing.T) {
 
 // The node needs longer than stallLimit for its replicas, but makes progress.
 func TestElectionsWaitForANodeThatOpensLate(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 64
 		f := newFleet(t, 3, slowTerms)
@@ -85,6 +87,7 @@ func TestElectionsWaitForANodeThatOpensLate(t *testing.T) {
 }
 
 func TestWantedGroupComesFirst(t *testing.T) {
+	t.Parallel()
 	for name, told := range map[string]NodeID{"the preferred leader is told": 1, "another voter is told": 3} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -132,6 +135,7 @@ func TestBusyVoterGetsFewPreVotes(t *testing.T) {
 }
 
 func TestStuckNodeHoldsNobodyUpForLong(t *testing.T) {
+	t.Parallel()
 	const groups = 12
 	for name, c := range map[string]struct {
 		begin func(f *fleet)
@@ -176,6 +180,7 @@ func (n *fleetNode) keepOpening() {
 }
 
 func TestWaitForAnOpeningNodeEnds(t *testing.T) {
+	t.Parallel()
 	for name, timeout := range map[string]time.Duration{"unwanted": yieldTimeout, "wanted": wantedTimeout} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -198,6 +203,7 @@ func TestWaitForAnOpeningNodeEnds(t *testing.T) {
 // Node 3 opens the groups in another order. The open groups wait behind the others,
 // but stay with their preferred leader.
 func TestCandidaciesLastWhileTheQueueWaitsForAnOpeningNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const late, groups = 2, 6
 		f := newFleet(t, 3, time.Millisecond)
@@ -216,6 +222,7 @@ func TestCandidaciesLastWhileTheQueueWaitsForAnOpeningNode(t *testing.T) {
 
 // All slots are taken by groups that wait for node 4. Other groups do not need that node.
 func TestWaitForAnOpeningNodeHoldsUpNoOtherGroup(t *testing.T) {
+	t.Parallel()
 	const waiting, groups = 4, 12
 	start := func(t *testing.T) *fleet {
 		f := newFleet(t, 4, time.Millisecond)
@@ -254,6 +261,7 @@ func TestWaitForAnOpeningNodeHoldsUpNoOtherGroup(t *testing.T) {
 
 // The elections take longer than yieldTimeout together, although all nodes get on with them.
 func TestLongQueueOfElectionsKeepsItsOrder(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 270
 		f := newFleet(t, 3, 250*time.Millisecond)

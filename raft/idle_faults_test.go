@@ -25,6 +25,7 @@ func idleGroup(t *testing.T) *fleet {
 // A follower starts an election, but nobody gets its requests for votes. Its term is later than the
 // leader's, so it refuses all heartbeats.
 func TestIdleLeaderLearnsOfALaterTerm(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := idleGroup(t)
 		f.loseRequests(func(r lostRequest) bool { return r.typ == frameVote })
@@ -43,6 +44,7 @@ func TestIdleLeaderLearnsOfALaterTerm(t *testing.T) {
 // A replica that is opened again, as after a disk error, starts from its last checkpoint. It may also
 // have lost entries that were not flushed. The link between the nodes stays up meanwhile.
 func TestIdleLeaderUpdatesAReopenedReplica(t *testing.T) {
+	t.Parallel()
 	for name, lost := range map[string]int{"it lacks the commit index": 0, "it lacks entries": 3} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -80,6 +82,7 @@ func TestIdleLeaderUpdatesAReopenedReplica(t *testing.T) {
 }
 
 func TestFollowerThatLostEntriesMustCatchUpAgain(t *testing.T) {
+	t.Parallel()
 	for _, noticedBy := range []string{"heartbeat", "append"} {
 		t.Run(noticedBy, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -125,6 +128,7 @@ func TestLagTimeOfAnIdleFollower(t *testing.T) {
 }
 
 func TestTransferToTheLoserOfAnElection(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 3, time.Millisecond)
 		f.start()

@@ -9,6 +9,7 @@ import (
 // The library waits for an append to the target of a transfer if an entry is on its way there. That
 // append must not quiesce.
 func TestTransferBehindAnEntryDoesNotRest(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 3, everyAppend, Timing{})
 		defer c.stop()

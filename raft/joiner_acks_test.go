@@ -65,6 +65,7 @@ func wantPowerless(t *testing.T, g *Group, epoch log.Epoch) {
 
 // A voter elects a new leader, loses its disk, and then hears only the old leader.
 func TestJoinerDoesNotServeDeposedLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		timing := quick
 		timing.Lease = time.Hour // as if the leader were paused
@@ -93,6 +94,7 @@ func TestJoinerDoesNotServeDeposedLeader(t *testing.T) {
 }
 
 func TestJoinerDoesNotServeDeposedMetadataLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		timing := quick
 		timing.Lease = time.Hour
@@ -155,6 +157,7 @@ func TestJoinerKeepsNoLeaderInOffice(t *testing.T) {
 
 // A voter is rebuilt although the leader holds back its answer to the position at the log start.
 func TestJoiningVoterBehindTheLogStart(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		conf := everyAppend
 		conf.SegmentBytes = 4096
@@ -193,6 +196,7 @@ func TestJoinerOfTwoVotersIsRebuilt(t *testing.T) {
 // A leader has two voters because of a removal that is not committed. So it can be deposed without
 // its own vote. The joiner must neither count, nor keep it in the way of its successor.
 func TestJoinerOfTwoVotersAfterOpenRemoval(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		timing := quick
 		timing.Lease = 5 * time.Minute
@@ -224,6 +228,7 @@ func TestJoinerOfTwoVotersAfterOpenRemoval(t *testing.T) {
 
 // A transfer to a joiner would wait for entries that it is not sent, and then end the leadership.
 func TestNoTransferToJoiner(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 3, everyAppend, quick)
 		defer c.stop()

@@ -35,6 +35,7 @@ func admitFourth(c *testCluster) {
 
 // Node 4 replaces node 3 while node 2 is down. Then only nodes 2 and 4 are left.
 func TestLaggardElectsNewVoter(t *testing.T) {
+	t.Parallel()
 	for _, knows := range []string{"a learner", "no member", "no address"} {
 		t.Run(knows, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -94,6 +95,7 @@ func TestLaggardDoesNotKnowItsPromotion(t *testing.T) {
 }
 
 func TestVoteForUnknownCandidate(t *testing.T) {
+	t.Parallel()
 	for _, typ := range []frameType{framePreVote, frameVote} {
 		for _, test := range []struct{ led, ahead, granted bool }{{ahead: true, granted: true}, {}, {led: true, ahead: true}} {
 			t.Run(fmt.Sprintf("%d %+v", typ, test), func(t *testing.T) {

@@ -13,6 +13,7 @@ type forgetful struct{ recorder }
 func (*forgetful) Apply([]Entry) {}
 
 func TestMetadataLogIsBoundedInBytes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 1, everyAppend, quick)
 		defer c.stop()

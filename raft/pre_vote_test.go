@@ -177,6 +177,7 @@ func TestVoterDoesNotDeposeItsCandidate(t *testing.T) {
 
 // A voter that cannot win may have a later term, for example after it was cut off.
 func TestCandidateSkipsTheTermsOfItsVoters(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 3, everyAppend, noElections)
 		defer c.stop()

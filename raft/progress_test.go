@@ -56,6 +56,7 @@ func TestAnswerOfAnEarlierTermIsIgnored(t *testing.T) {
 // A member that is removed and added in one term has two of the library's goroutines for a while. The
 // old one may get the last answer, and an idle group sends no further append by itself.
 func TestALateAnswerOfThisTermIsCorrected(t *testing.T) {
+	t.Parallel()
 	for _, success := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			c, _ := newBubbleCluster(t, 3, everyAppend, Timing{})

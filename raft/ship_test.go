@@ -69,6 +69,7 @@ func (s *shipping) checkReplicated() {
 }
 
 func TestSpareFollowerGetsFewAppendsWhileTheLeaderIsBusy(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, trip := newShipping(t)
 		s.commitFor(2)
@@ -89,6 +90,7 @@ func TestSpareFollowerGetsFewAppendsWhileTheLeaderIsBusy(t *testing.T) {
 }
 
 func TestRareAppendsAreNotDeferred(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, trip := newShipping(t)
 		others := &s.nodes[1].deferral
@@ -107,6 +109,7 @@ func TestRareAppendsAreNotDeferred(t *testing.T) {
 
 // Only this group's replica on node 2 hangs. The node answers other groups as fast as before.
 func TestSpareFollowerTakesOverFromOneThatHangs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, trip := newShipping(t)
 		others := &s.nodes[1].deferral
@@ -123,6 +126,7 @@ func TestSpareFollowerTakesOverFromOneThatHangs(t *testing.T) {
 }
 
 func TestFollowerCatchesUpInFewAppends(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const requests = 3
 		s, _ := newShipping(t)

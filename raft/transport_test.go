@@ -120,6 +120,7 @@ func TestEmptyAppendsAreSuppressed(t *testing.T) {
 // An idle group wakes none of its goroutines, however long it is idle. The heartbeats of all groups
 // share frames, so their number does not depend on the groups.
 func TestIdleGroupSleeps(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 3, everyAppend, Timing{})
 		defer c.stop()

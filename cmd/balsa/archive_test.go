@@ -28,6 +28,7 @@ import (
 // A failing store is a warning for scripts that wait for a healthy cluster, and a fault for the
 // doctor.
 func TestArchiveInStatusAndDoctor(t *testing.T) {
+	t.Parallel()
 	p := newPatient(t)
 	s := transcript{kafka: p.kafka}
 	failing := false
@@ -52,6 +53,7 @@ func TestArchiveInStatusAndDoctor(t *testing.T) {
 }
 
 func TestArchiveAfterMistakes(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t, broker.Topic("old", 1))
 	for args, want := range map[string]string{
 		"create t --archive-after 1h":                         "needs nodes with the setting archive",

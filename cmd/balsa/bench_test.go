@@ -12,6 +12,7 @@ import (
 )
 
 func TestBench(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t)
 	pid := strconv.Itoa(os.Getpid())
 	var produced, consumed, exchanged recordcmd.BenchResult
@@ -41,6 +42,7 @@ func TestBench(t *testing.T) {
 }
 
 func TestBenchWritesToAllPartitions(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(3, "t"))
 	// The client draws a partition after each 64 KiB, so 300 draws find all three.
 	k.must("", "bench", "produce", "--topic", "t", "--records", "300", "--size", "65536", "--rate", "3000")
@@ -52,6 +54,7 @@ func TestBenchWritesToAllPartitions(t *testing.T) {
 }
 
 func TestBenchMistakes(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	for want, args := range map[string][]string{
 		"--topic is missing":      {"consume"},

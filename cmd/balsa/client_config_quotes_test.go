@@ -44,6 +44,7 @@ func TestClientConfigEscapes(t *testing.T) {
 
 // Each language reads the password as it is, and nothing of the text around a certificate.
 func TestClientConfigKeepsAnyText(t *testing.T) {
+	t.Parallel()
 	const certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
 	s := settingsOf("alice", connect.SCRAM512)
 	s.Password = "é\a\U000e0001a\x1b[31m\r\nrow\x7f\u009b\u202e\n"

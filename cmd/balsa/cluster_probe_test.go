@@ -12,6 +12,7 @@ import (
 
 // A full disk makes producers fail, so the status names it, and the exit code says so.
 func TestClusterStatusNamesFullDisks(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "log"))
 	usable := int64(1)
 	k.cluster.ControlKey(int16(kmsg.DescribeLogDirs), func(req kmsg.Request) (kmsg.Response, error, bool) {

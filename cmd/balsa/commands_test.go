@@ -19,6 +19,7 @@ import (
 )
 
 func TestTopicCommands(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newKafka(t, kfake.BrokerConfigs(map[string]string{"default.replication.factor": "3"}))}
 	s.run("", "topic", "list")
 	s.run("", "topic", "create", "orders", "--partitions", "2", "--replicas", "3", "--config", "retention.ms=1000")
@@ -43,6 +44,7 @@ func TestTopicCommands(t *testing.T) {
 
 // kfake chooses random leaders, so this test checks only the stable parts of the output.
 func TestTopicDescribe(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(2, "orders"))
 	k.produce(&kgo.Record{Topic: "orders", Partition: 1, Value: []byte("x")})
 	k.must("", "topic", "alter", "orders", "--config", "retention.ms=1000")
@@ -68,6 +70,7 @@ func TestTopicDescribe(t *testing.T) {
 }
 
 func TestProduceAndConsume(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(3, "lines"))
 	input := "a:1\nb:2\na:3\n:4\nc:\nlast:without newline"
 	var summary recordcmd.Summary
@@ -84,6 +87,7 @@ func TestProduceAndConsume(t *testing.T) {
 }
 
 func TestProduceCodecs(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "lines"))
 	var want strings.Builder
 	for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
@@ -100,6 +104,7 @@ func TestProduceCodecs(t *testing.T) {
 }
 
 func TestProduceMistakes(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newKafka(t, kfake.SeedTopics(1, "lines"))}
 	s.run("a:1\nno separator\n", "produce", "lines", "--key-separator", ":")
 	s.run("a\tb\nno separator\n", "produce", "lines", "-K", `\t`)
@@ -116,6 +121,7 @@ func TestProduceMistakes(t *testing.T) {
 }
 
 func TestProduceFile(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "lines"))
 	file := filepath.Join(t.TempDir(), "lines.txt")
 	if err := os.WriteFile(file, []byte("one\r\ntwo\n\nthree\n"), 0o600); err != nil {
@@ -128,6 +134,7 @@ func TestProduceFile(t *testing.T) {
 }
 
 func TestConsumePositionsAndFormats(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newKafka(t, kfake.SeedTopics(2, "log"))}
 	var records []*kgo.Record
 	for i := range 6 {
@@ -163,6 +170,7 @@ func TestConsumePositionsAndFormats(t *testing.T) {
 }
 
 func TestConsumeGroupCommitsWhatItPrinted(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(2, "log"))
 	for i := range 10 {
 		k.produce(&kgo.Record{Topic: "log", Partition: int32(i % 2), Value: []byte{byte('0' + i)}})
@@ -178,6 +186,7 @@ func TestConsumeGroupCommitsWhatItPrinted(t *testing.T) {
 }
 
 func TestGroupCommands(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newKafka(t, kfake.SeedTopics(2, "log"))}
 	for i := range 10 {
 		s.produce(&kgo.Record{Topic: "log", Partition: int32(i % 2), Value: []byte("x"), Timestamp: time.UnixMilli(1_700_000_000_000 + int64(i)*1000)})

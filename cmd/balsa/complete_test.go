@@ -69,6 +69,7 @@ func inShell(t *testing.T, shell, script string, args ...string) string {
 }
 
 func TestCompletionInBash(t *testing.T) {
+	t.Parallel()
 	for words, want := range map[string]string{ // as bash breaks them, with the spaces of the line
 		"balsa queue re":                                        "receive resume redrive\n",
 		"balsa produce x --acks|=|a":                            "all\n",
@@ -89,6 +90,7 @@ func TestCompletionInBash(t *testing.T) {
 
 // Outside the line editor zsh has no completion, so the test stands in for its functions.
 func TestCompletionInZsh(t *testing.T) {
+	t.Parallel()
 	for words, want := range map[string]string{
 		"balsa queue re":           "receive resume redrive\n",
 		"balsa produce x --acks=a": "--acks=all\n",
@@ -108,6 +110,7 @@ func TestCompletionInZsh(t *testing.T) {
 }
 
 func TestCompletionInFish(t *testing.T) {
+	t.Parallel()
 	for words, want := range map[string]string{
 		"balsa queue re":           "receive redrive resume\n",
 		"balsa produce x --acks=a": "--acks=all\n",

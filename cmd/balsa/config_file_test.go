@@ -21,6 +21,7 @@ func utf16LE(text string) string {
 
 // The encoding of the file and the spelling of its values make no difference.
 func TestConfigFilesAsPeopleHaveThem(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		file string
 		want func(*config.Config)

@@ -71,6 +71,7 @@ queues:
 }
 
 func TestInitialMistakes(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name, file string
 		environ    []string

@@ -10,6 +10,7 @@ import (
 
 // Listeners may be written as in Kafka, as one text each, or with a line for each option.
 func TestConfigListeners(t *testing.T) {
+	t.Parallel()
 	want := []config.Listener{
 		{Name: "IN", Address: "0.0.0.0:1", Advertise: "a:1", Protocol: config.Plaintext},
 		{Name: "SASL_SSL", Address: "b:2", Mechanisms: []string{config.Plain, config.SCRAMSHA256}, Cert: "my, cert.pem", Key: "k"},

@@ -27,6 +27,7 @@ import (
 // from the configs that a broker describes to its clients. It fails if the page has other tables;
 // -update rewrites them.
 func TestConfigurationPage(t *testing.T) {
+	t.Parallel()
 	configs := describedConfigs(t)
 	tables := settingTables(t, configs[kmsg.ConfigResourceTypeBroker])
 	tables["topic configs"] = configTable(configs[kmsg.ConfigResourceTypeTopic])

@@ -11,6 +11,7 @@ import (
 )
 
 func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	for kind, fill := range map[string][]string{"queue": {"queue", "send"}, "topic": {"produce"}} {
 		for _, test := range []struct {
@@ -38,6 +39,7 @@ func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
 }
 
 func TestPurgedQueueIsDeletedWithoutAQuestion(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs")
 	k.must("", "queue", "send", "jobs", "a", "b")
@@ -49,6 +51,7 @@ func TestPurgedQueueIsDeletedWithoutAQuestion(t *testing.T) {
 }
 
 func TestProduceTellsOfANewTopic(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	for _, test := range []struct{ topic, answer, said string }{
 		{"orders", "", "created the new topic orders\n"},
@@ -64,6 +67,7 @@ func TestProduceTellsOfANewTopic(t *testing.T) {
 }
 
 func TestEndOfAGroupOrSubscriptionNamesItsMessages(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs")
 	k.must("", "topic", "create", "events")

@@ -17,6 +17,7 @@ import (
 
 // The last stable record is aborted, and its marker lies behind an open transaction.
 func TestReadingEndsAtAnAbortedRecord(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "topic", "create", "t", "-p", "2")
 	k.transact("t", "committed", kgo.TryCommit)
@@ -31,6 +32,7 @@ func TestReadingEndsAtAnAbortedRecord(t *testing.T) {
 }
 
 func TestNewGroupEndsIfItStartsAtTheEnd(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	k.produce(&kgo.Record{Topic: "t", Value: []byte("old")})
 	for from, want := range map[string]string{"end": "", "1h": "", "end-1": "old\n"} {
@@ -41,6 +43,7 @@ func TestNewGroupEndsIfItStartsAtTheEnd(t *testing.T) {
 }
 
 func TestExportGivesUpOnASilentCluster(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	k.must("x\n", "produce", "t")
 	k.cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {

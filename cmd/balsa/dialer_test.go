@@ -74,6 +74,7 @@ func TestLoginThatEndsWithAReset(t *testing.T) {
 
 // A broker that dies just after a connection was made loses no records.
 func TestClosedConnectionIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "log"))
 	connections, closed := 0, 0 // closed is the number of the connection that ends
 	k.cluster.ControlKey(int16(kmsg.ApiVersions), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -131,6 +132,7 @@ func TestUnreachableBrokers(t *testing.T) {
 // A broker may advertise an address that clients cannot reach. The error names that address,
 // because the user has not written it.
 func TestUnreachableAdvertisedAddress(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t)
 	k.cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.cluster.KeepControl()

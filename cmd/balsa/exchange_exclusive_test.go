@@ -59,6 +59,7 @@ func (k *kafka) omits(command, text string) {
 }
 
 func TestExclusiveQueueStaysOnItsNode(t *testing.T) {
+	t.Parallel()
 	cluster := broker.Start(t, broker.Nodes(4), broker.AMQP())
 	k := &kafka{T: t, brokers: cluster.Addresses()[1]}
 	consumeExclusive(t, cluster.AMQP())

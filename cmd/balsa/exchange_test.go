@@ -12,6 +12,7 @@ import (
 )
 
 func TestExchanges(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}
 	s.must("", "queue", "create", "billing", "-p", "1")
 	s.must("", "topic", "create", "history", "-p", "1")
@@ -48,6 +49,7 @@ func TestExchanges(t *testing.T) {
 }
 
 func TestExchangeNamesStayText(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	const name = "a\x1b[2J\n\xff"
 	out := k.must("", "exchange", "create", name, "--vhost", name) +
@@ -64,6 +66,7 @@ func TestExchangeNamesStayText(t *testing.T) {
 const rabbitExport = "../../internal/client/rabbitmq/testdata/rabbitmq-4.json"
 
 func TestImportRabbitMQ(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}
 	s.says("", "import rabbitmq --dry-run "+rabbitExport, "would import 2 exchanges, 3 queues and 4 bindings (9 new)")
 	s.commands("exchange list", "import rabbitmq "+rabbitExport, "import rabbitmq --vhost shpo "+rabbitExport,
@@ -93,6 +96,7 @@ func TestImportRabbitMQ(t *testing.T) {
 }
 
 func TestDoctorFindsDeadEnds(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must(`{"exchanges":[{"name":"e","type":"direct","arguments":{"alternate-exchange":"failed"}}], "queues":[
 		{"name":"q","arguments":{"x-dead-letter-exchange":"failed"}},

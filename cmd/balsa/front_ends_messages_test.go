@@ -78,6 +78,7 @@ func (d *frontEnds) agreeOnMessages() {
 
 // Both front ends list the records of transactions that the workers of a group would get.
 func TestFrontEndsAgreeOnTransactions(t *testing.T) {
+	t.Parallel()
 	d := openFrontEnds(t)
 	d.must("", "queue", "create", "q", "-p", "1")
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(d.brokers, ",")...), kgo.TransactionalID("t"))

@@ -90,6 +90,7 @@ func (d *frontEnds) agreeOnLag(group, topic string, want int) {
 
 // Every front end gives the same answers, also about a group that has committed only some partitions.
 func TestFrontEndsAgree(t *testing.T) {
+	t.Parallel()
 	d := openFrontEnds(t)
 	d.must("", "topic", "create", "orders", "-p", "3")
 	for partition := range 3 {

@@ -43,6 +43,7 @@ func (d *frontEnds) agreeOnTopics() {
 
 // The size comes from the partition's catalog, so it needs no store.
 func TestSizeOfTieredTopic(t *testing.T) {
+	t.Parallel()
 	var topics []operator.Summary
 	decode(t, lostArchive(t).must("", "topic", "list", "--sizes", "-o", "json"), &topics)
 	const written = 4 * 600 << 10
@@ -52,6 +53,7 @@ func TestSizeOfTieredTopic(t *testing.T) {
 }
 
 func TestManySourcesOfDeadLetters(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	create := []string{"queue", "create", "q", "-p", "1", "--dead-letters=letters"}
 	for i := range queueing.MaxSources {

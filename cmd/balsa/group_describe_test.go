@@ -11,6 +11,7 @@ import (
 
 // Records that were deleted are no lag: nobody can read them any more.
 func TestGroupLagWithoutDeletedRecords(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "log"))
 	for range 10 {
 		k.produce(&kgo.Record{Topic: "log", Value: []byte("x")})

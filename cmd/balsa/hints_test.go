@@ -19,6 +19,7 @@ import (
 )
 
 func TestMessagesOfAnOrdinaryDay(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "topic", "create", "kt")
 	k.must("", "queue", "create", "jobs")
@@ -58,6 +59,7 @@ func TestHintsForOtherServers(t *testing.T) {
 }
 
 func TestDoctorSendsTheOwnerOfAQueueToItsStats(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs")
 	k.must("", "queue", "send", "jobs", "x")

@@ -9,6 +9,7 @@ import (
 )
 
 func TestLongValues(t *testing.T) {
+	t.Parallel()
 	k, long := newBalsa(t), strings.Repeat("x", protocol.MaxString+1)
 	k.must("", "queue", "create", "jobs", "--deduplicate", "id")
 	for line, want := range map[string]string{

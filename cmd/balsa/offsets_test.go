@@ -13,6 +13,7 @@ import (
 
 // A partition has no leader during an election. Commands wait for it.
 func TestConsumeWaitsForLeader(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "log"))
 	k.produce(&kgo.Record{Topic: "log", Value: []byte("x")})
 	refused := 0
@@ -62,6 +63,7 @@ func TestResetDoesNotWaitForOtherTopics(t *testing.T) {
 
 // A partition without a leader ends a reader of its topic. Other topics stay readable.
 func TestConsumeWithoutLeader(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "log", "lost"))
 	loseLeader(k.cluster, "lost")
 	k.must("", "consume", "log", "--exit")

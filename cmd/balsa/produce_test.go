@@ -16,6 +16,7 @@ import (
 // produce --input json sends the same records that consume -o json has printed, except for their
 // places.
 func TestRecordsPassThroughJSON(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "from", "to"))
 	k.produce(
 		&kgo.Record{Topic: "from", Key: []byte("ada"), Value: []byte("a \"line\"\nand <more>\x00"), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("1")}, {Key: "h"}}},
@@ -32,6 +33,7 @@ func TestRecordsPassThroughJSON(t *testing.T) {
 
 // The lines of a file are the same in every encoding and with every kind of line end.
 func TestLinesAsPeopleHaveThem(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	for name, input := range map[string]string{
 		"UTF-8": "ä\tb\nc\td\n", "byte-order mark": "\ufeffä\tb\nc\td\n", "Windows": "ä\tb\r\nc\td\r\n", "UTF-16": utf16LE("ä\tb\r\nc\td\r\n"), "no last end": "ä\tb\nc\td",
@@ -45,6 +47,7 @@ func TestLinesAsPeopleHaveThem(t *testing.T) {
 }
 
 func TestWholeFiles(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	folder := t.TempDir()
 	var files []string
@@ -77,6 +80,7 @@ func TestHeadersAsPeopleWriteThem(t *testing.T) {
 }
 
 func TestCopyKeepsPartitionsUnlessTheirNumberDiffers(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.AllowAutoTopicCreation(), kfake.SeedTopics(3, "from", "same", "restored", "by-key"), kfake.SeedTopics(6, "more", "guessed"))
 	k.produce(&kgo.Record{Topic: "from", Partition: 1, Key: []byte("ada"), Value: []byte("x"), Timestamp: time.Now()})
 	line := k.must("", "consume", "from", "-e", "-o", "json")
@@ -98,6 +102,7 @@ func TestCopyKeepsPartitionsUnlessTheirNumberDiffers(t *testing.T) {
 }
 
 func TestProduceWarnsOfRecordsThatRetentionDeletes(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "topic", "create", "week")
 	k.must("", "topic", "create", "ever", "-c", "retention.ms=-1")

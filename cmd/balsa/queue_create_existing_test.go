@@ -18,6 +18,7 @@ func (k *kafka) says(input, command string, texts ...string) {
 }
 
 func TestIfNotExistsAppliesOrNamesEachFlag(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	const create = "queue create jobs --if-not-exists "
 	const first = create + "--fair --ordered --rate 60/60s --per-key 2 --visibility 1m -p 2 -r 1 --unique"
@@ -47,6 +48,7 @@ func TestIfNotExistsAppliesOrNamesEachFlag(t *testing.T) {
 }
 
 func TestGroupThatIsAddedDuringAPauseIsNamed(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.says("", "queue create jobs", "created")
 	k.says("", "queue create jobs --if-not-exists -g early", "added group early", "!paused")
@@ -56,6 +58,7 @@ func TestGroupThatIsAddedDuringAPauseIsNamed(t *testing.T) {
 }
 
 func TestChangedSettingsAndStoredMessages(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	const create = "queue create jobs --if-not-exists "
 	k.says("", create+"--max-deliveries 10", "created queue")
@@ -68,6 +71,7 @@ func TestChangedSettingsAndStoredMessages(t *testing.T) {
 }
 
 func TestFifoQueueWithSeveralPartitions(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.says("", "queue create a.fifo -p 6", "created queue", "a FIFO queue of SQS needs one")
 	k.says("", "queue create b.fifo -p 1", "created queue", "!warning")

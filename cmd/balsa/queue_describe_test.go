@@ -21,6 +21,7 @@ func (s *transcript) commands(lines ...string) {
 }
 
 func TestDescribeQueueAndSchedule(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}
 	for _, command := range []string{
 		"queue create jobs -p 2 --visibility 90s --fair --rate 100/m --ttl 7d --unique",
@@ -38,6 +39,7 @@ func TestDescribeQueueAndSchedule(t *testing.T) {
 }
 
 func TestFindAndCancel(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}
 	s.must("", "queue", "create", "mail", "-p", "1", "-g", "mail", "-g", "audit", "--unique", "--visibility", "1h")
 	s.must("", "queue", "send", "mail", "--key", "user-1", "failed", "held")

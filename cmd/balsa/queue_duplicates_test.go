@@ -6,6 +6,7 @@ import (
 )
 
 func TestDuplicateIsNotCalledSent(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs", "-p", "1", "--unique", "--deduplicate", "content")
 	const send = "queue send jobs --deduplication-id a "
@@ -29,6 +30,7 @@ func TestDuplicateIsNotCalledSent(t *testing.T) {
 }
 
 func TestPointlessFlagsOfSend(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "plain")
 	k.must("", "queue", "create", "fan", "--ordered", "-g", "a", "-g", "b")
@@ -50,6 +52,7 @@ func (k *kafka) reject(name, group string, letters int) {
 }
 
 func TestRedriveKeepsUniqueness(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs", "-p", "1", "--unique")
 	for i := range 3 {
@@ -83,6 +86,7 @@ func TestRedriveKeepsUniqueness(t *testing.T) {
 }
 
 func TestInputsThatMislead(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs")
 	for _, six := range []string{"--delay 6M", "--delay=1h6M"} {
@@ -101,6 +105,7 @@ func TestInputsThatMislead(t *testing.T) {
 }
 
 func TestDelayedMessageNeedsNoWorker(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs", "-p", "1")
 	k.must("", "queue", "send", "jobs", "--delay", "1h", "later")

@@ -13,6 +13,7 @@ import (
 )
 
 func TestQueueLimitAndCancel(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}
 	s.run("", "queue", "create", "jobs", "-p", "1", "--fair", "--per-key", "5", "--rate", "100/m", "--unique")
 	s.run("", "queue", "create", "bad", "--rate", "100")
@@ -43,6 +44,7 @@ func TestQueueLimitAndCancel(t *testing.T) {
 
 // The id of a repeated message is that of its original, also in the middle of a batch.
 func TestIDsOfRepeatedMessages(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs", "-p", "1", "--unique", "--deduplicate", "content")
 	k.must("", "queue", "send", "jobs", "a", "b", "c")
@@ -57,6 +59,7 @@ func TestIDsOfRepeatedMessages(t *testing.T) {
 
 // A group does not keep the id of a message that its filter refuses, however far behind its workers are.
 func TestUniqueWithAFilter(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs", "-p", "1", "--unique")
 	k.must("", "queue", "create", "jobs", "--if-not-exists", "--group", "idle", "--pattern", "wanted")
@@ -75,6 +78,7 @@ func TestUniqueWithAFilter(t *testing.T) {
 
 // Lists are exact also beyond the 10,000 ranges of State.Decided.
 func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
+	t.Parallel()
 	const pairs = 10_005
 	d := openFrontEnds(t)
 	d.must("", "queue", "create", "jobs", "-p", "1", "--max-in-flight", "20000")
@@ -98,6 +102,7 @@ func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
 }
 
 func TestConsoleSetsLimitsAndCancels(t *testing.T) {
+	t.Parallel()
 	d := openFrontEnds(t)
 	d.page("/new/queue", url.Values{"name": {"jobs"}, "partitions": {"1"}, "fair": {"on"}, "unique": {"on"}, "per-key": {"5"}})
 	d.page("/queues/jobs/limit?new=1", url.Values{"for": {"acme"}, "per-key": {"2"}})
@@ -118,6 +123,7 @@ func TestConsoleSetsLimitsAndCancels(t *testing.T) {
 }
 
 func TestFrontEndsSayWhyMessagesWait(t *testing.T) {
+	t.Parallel()
 	d := openFrontEnds(t)
 	d.must("", "queue", "create", "jobs", "-p", "1", "--per-key", "2")
 	d.must("", "queue", "limit", "jobs", "--key", "slow", "--rate", "1/1h")

@@ -8,6 +8,7 @@ import (
 )
 
 func TestQueuePause(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}
 	s.run("", "queue", "create", "pay", "-p", "1", "--per-key", "2", "--ttl", "7d")
 	s.run("", "queue", "limit", "pay", "--key", "big", "--per-key", "10")
@@ -38,6 +39,7 @@ func TestQueuePause(t *testing.T) {
 
 // A group that reads two queues is paused in one of them. A deleted queue leaves no pause behind.
 func TestPauseOfOneQueueOfAGroup(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	create := func(name string) {
 		k.must("", "queue", "create", name, "-p", "1", "--group", "shared", "--group", name, "--no-dead-letters")
@@ -66,6 +68,7 @@ func TestPauseOfOneQueueOfAGroup(t *testing.T) {
 
 // To resume a topic does not end the pause of a queue that subscribes to it.
 func TestResumeKeepsThePauseOfASubscriber(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "a", "-p", "1", "--no-dead-letters")
 	k.must("", "queue", "create", "b", "-p", "1", "--no-dead-letters")

@@ -6,6 +6,7 @@ import (
 )
 
 func TestWrongHeadersAreNotSent(t *testing.T) {
+	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}
 	s.run("", "queue", "create", "jobs", "-p", "1")
 	s.run("", "queue", "send", "jobs", "-H", "balsa.delay.ms=24h", "a")
@@ -18,6 +19,7 @@ func TestWrongHeadersAreNotSent(t *testing.T) {
 
 // A redrive leaves out a priority that the queue would refuse.
 func TestRedriveOfAnInvalidPriority(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs", "-p", "1")
 	k.must("", "topic", "alter", "jobs", "--config", "queue.invalid.headers=ignore")
@@ -32,6 +34,7 @@ func TestRedriveOfAnInvalidPriority(t *testing.T) {
 }
 
 func TestLimitOfAWholeQueue(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "api", "-p", "4", "--rate", "1/1h")
 	for range 3 {
@@ -43,6 +46,7 @@ func TestLimitOfAWholeQueue(t *testing.T) {
 }
 
 func TestLongerPeriodOfARateIsNoted(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.says("", "queue create api --rate 1/1s", "!period")
 	k.says("", "queue limit api --rate 5/1m", "queue api: the rate has a longer period")
@@ -53,6 +57,7 @@ func TestLongerPeriodOfARateIsNoted(t *testing.T) {
 }
 
 func TestHeldMessagesWithoutAKeyNameTheirPartition(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "api", "-p", "2", "--per-key", "0")
 	k.must("x\n", "produce", "api", "-p", "1")
@@ -60,6 +65,7 @@ func TestHeldMessagesWithoutAKeyNameTheirPartition(t *testing.T) {
 }
 
 func TestMisplacedMessagesAreReported(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "sync", "-p", "2", "--per-key", "1", "--unique")
 	k.must("", "queue", "send", "sync", "-K", ":", "a:1", "d:2")

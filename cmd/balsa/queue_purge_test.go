@@ -3,6 +3,7 @@ package main
 import "testing"
 
 func TestPurgeWarnsOfRunningJobs(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.says("", "queue create jobs -p 1 -r 1 --per-key 1", "created queue")
 	k.says("", "queue send jobs --key acme export", "sent 1 message")

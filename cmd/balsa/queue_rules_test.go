@@ -7,6 +7,7 @@ import (
 )
 
 func TestAZeroTakesEffectOrIsNamed(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.says("", "queue create jobs --visibility 0 --max-deliveries 0 --max-in-flight 0 --window 0s", "created",
 		"--visibility 0 has no", "--max-deliveries 0 has no", "--max-in-flight 0 has no", "--window 0 has no")
@@ -25,6 +26,7 @@ func TestAZeroInTheConfigurationIsNamed(t *testing.T) {
 }
 
 func TestPurgeCountsTheMessagesThatSomeGroupNeeds(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	purges := func(want string) {
 		t.Helper()

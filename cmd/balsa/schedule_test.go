@@ -62,6 +62,7 @@ func TestScheduleCommands(t *testing.T) {
 }
 
 func TestInitialSchedules(t *testing.T) {
+	t.Parallel()
 	want := []queue.Schedule{{
 		Name: "nightly", Queue: "reports", Cron: "0 3 * * *", Timezone: "Europe/Berlin", Key: "false", Value: `{"task": "build"}`,
 		Headers: map[string]string{"from": "file", "balsa.priority": "low"},

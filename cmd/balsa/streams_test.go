@@ -59,6 +59,7 @@ func withLines(t *testing.T) *kafka {
 }
 
 func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
+	t.Parallel()
 	k := withLines(t)
 	for group, test := range map[string]struct {
 		out  io.Writer
@@ -101,6 +102,7 @@ func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
 }
 
 func TestIdleConsumerEndsWithItsReader(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	k.must("one\n", "produce", "t")
 	reader, writer, err := os.Pipe()
@@ -119,6 +121,7 @@ func TestIdleConsumerEndsWithItsReader(t *testing.T) {
 }
 
 func TestOutputThatIsLostIsAFailure(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	for command, want := range map[string]string{
 		"topic list": "no space", "topic describe t": "no space", "topic create u": "did its work", "cluster status": "no space",
@@ -160,6 +163,7 @@ type readerFunc func([]byte) (int, error)
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestInterruptEndsTheWaitForInput(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	for _, command := range []string{"queue ack -", "user create ada --new-password-file -", "topic import", "produce t"} {
 		ctx, interrupt := context.WithCancel(t.Context())
@@ -176,6 +180,7 @@ func TestInterruptEndsTheWaitForInput(t *testing.T) {
 }
 
 func TestInterruptedProducerSendsEveryLineThatItTook(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "t"))
 	const input = "1\n2\n3\nfour\n5\n"
 	for _, test := range []struct{ input, left string }{{input, "5\n"}, {"6\n7\n8\nni", ""}} {

@@ -144,6 +144,7 @@ func oddTexts() []string {
 }
 
 func TestProfilesKeepAnyText(t *testing.T) {
+	t.Parallel()
 	for _, text := range oddTexts() {
 		p := &connect.Profile{
 			Path: filepath.Join(t.TempDir(), "p.yaml"), Name: "p",
@@ -158,6 +159,7 @@ func TestProfilesKeepAnyText(t *testing.T) {
 }
 
 func TestPrintedConfigKeepsAnyText(t *testing.T) {
+	t.Parallel()
 	for _, text := range oddTexts() {
 		text = strings.TrimSpace(text) // as every setting is
 		cfg := daemon.DefaultConfig()

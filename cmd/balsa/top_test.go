@@ -39,6 +39,7 @@ func TestTopMeasures(t *testing.T) {
 }
 
 func TestTop(t *testing.T) {
+	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(2, "log"))
 	for range 5 {
 		k.produce(&kgo.Record{Topic: "log", Partition: 1, Value: []byte("x")})

@@ -54,6 +54,7 @@ func (k *kafka) transact(topic, value string, end kgo.TransactionEndTry) {
 }
 
 func TestExportAndImport(t *testing.T) {
+	t.Parallel()
 	from := newBalsa(t, broker.Settings(func(c *config.Config) { c.RetentionMs = -1 }))
 	from.must("", "topic", "create", "people", "-p", "4", "-c", "segment.bytes=2MiB")
 	random := rand.New(rand.NewPCG(1, 1))
@@ -87,6 +88,7 @@ func TestExportAndImport(t *testing.T) {
 }
 
 func TestImportKeepsRecordsThatRetentionWouldDelete(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "topic", "create", "t")
 	k.produce(&kgo.Record{Topic: "t", Value: []byte("old")}, &kgo.Record{Topic: "t", Value: []byte("new"), Timestamp: time.Now()})
@@ -104,6 +106,7 @@ func TestImportKeepsRecordsThatRetentionWouldDelete(t *testing.T) {
 }
 
 func TestImportNoticesDamage(t *testing.T) {
+	t.Parallel()
 	k := newBalsa(t)
 	k.must("one\ntwo\n", "produce", "t")
 	file := k.must("", "topic", "export", "t")

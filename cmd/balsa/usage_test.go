@@ -53,6 +53,7 @@ func TestMistakesNameWhatWasMeant(t *testing.T) {
 }
 
 func TestUnreachableBroker(t *testing.T) {
+	t.Parallel()
 	for _, args := range [][]string{
 		{"topic", "list"},
 		{"produce", "x"},
@@ -104,6 +105,7 @@ func TestHelp(t *testing.T) {
 
 // `balsa help COMMAND` is `balsa COMMAND --help`, and --version is `balsa version`.
 func TestHelpAndVersionAsPeopleAskForThem(t *testing.T) {
+	t.Parallel()
 	for _, pair := range [][2]string{
 		{"help", "--help"},
 		{"help topic create", "topic create --help"},
@@ -121,6 +123,7 @@ func TestHelpAndVersionAsPeopleAskForThem(t *testing.T) {
 }
 
 func TestNoArgumentsShowsHelp(t *testing.T) {
+	t.Parallel()
 	stdout, _, code := balsa(t, "")
 	if code != cli.ExitOK || !strings.Contains(stdout, "topic create") {
 		t.Errorf("exit code %d, %s", code, stdout)
