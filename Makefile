@@ -1,6 +1,6 @@
 # balsa. `make help` lists the targets.
 
-# 0.3.0+5 is five commits after release 0.3, so packages of later commits count as newer.
+# 0.4.0+5 is five commits after release 0.4, so packages of later commits count as newer.
 # Without the history, as in a shallow clone, the count is 0.
 RELEASE := $(shell grep '^[0-9a-f]' test/compat/releases | tail -n 1)
 VERSION := $(word 2,$(RELEASE)).0+$(shell git rev-list --count $(word 1,$(RELEASE))..HEAD 2>/dev/null || echo 0)
@@ -25,7 +25,7 @@ SEAWEEDFS_VERSION := 4.18
 VERSITYGW_VERSION := v1.8.0
 WEED      ?= $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION)/bin/weed
 VERSITYGW ?= $(CURDIR)/.bin/versitygw-$(VERSITYGW_VERSION)/versitygw
-# The reference of `make amqp`, from conda-forge. RABBITMQ=prefix uses another one.
+# The reference of `make rabbitmq`, from conda-forge. RABBITMQ=prefix uses another one.
 RABBITMQ_VERSION := 4.2.5
 RABBITMQ  ?= $(CURDIR)/.bin/rabbitmq-$(RABBITMQ_VERSION)
 # How long each fuzz target runs, and how many faults each crash test causes.
@@ -42,10 +42,14 @@ QUEUEFLAGS ?=
 CONSOLEFLAGS ?=
 PROGRAMFLAGS ?=
 ARCHIVEFLAGS ?=
+COMPATFLAGS ?=
+FAULT    ?= *
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test race lint modules golangci vuln fmt bench cluster demo fuzz clients sqs amqp console kgo suites eos queue hurt archive archive-speed programs schemas examples crash sim ci clean help
+.PHONY: build install uninstall packages packages-test chart compat run test e2e long race lint modules golangci vuln
+.PHONY: fmt bench cluster demo fuzz clients sqs amqp rabbitmq console kgo suites eos queue hurt archive archive-speed
+.PHONY: programs schemas examples crash sim planted ci clean help
 
 build: ## build bin/balsa (CGO_ENABLED=0: static, as in the packages)
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -62,7 +66,7 @@ packages: build ## build archives, .deb, .rpm, container images and the Helm cha
 
 chart: build $(filter $(CURDIR)/.bin/%,$(HELM)) ## render the Helm chart and check it (needs micromamba, or HELM=helm)
 	$(HELM) lint --strict deploy/helm/balsa
-	HELM=$(HELM) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags chart -count 1 ./test/deploy
+	HELM=$(HELM) $(SUITE) -tags chart ./test/deploy
 
 $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm:
 	micromamba create -qy -p $(CURDIR)/.bin/helm-$(HELM_VERSION) -c conda-forge kubernetes-helm=$(HELM_VERSION)
@@ -73,20 +77,28 @@ packages-test: ## install each package in a throwaway copy of this machine and u
 run: build ## serve on localhost:9092, SQS clients on :9324, AMQP on :5672, probes and metrics on :9292, data in ./data
 	./bin/balsa server --sqs-listen localhost:9324 --amqp-listen localhost:5672
 
-# Many tests wait for elections and timeouts, so more of them run at once than there are cores.
-AT_ONCE := -p 3 -parallel 4
+# Many tests wait for elections and fsyncs, so more of them run at once than there are cores.
+# Go's default timeout is too short for a slow machine. The target lint runs vet.
+# With fewer garbage collections, linking and testing take a fifth less time.
+GOTEST := GOGC=300 go test -vet=off -timeout 1h -p 4 -parallel 8
 # These take longest, so they start first.
-SLOW := ./test/e2e ./test/teams ./raft ./cmd/balsa
+SLOW := ./raft ./cmd/balsa ./server
+# For tests of the binary. Go would reuse their results although the binary has changed.
+SUITE := BALSA_BINARY=$(CURDIR)/bin/balsa go test -count 1 -vet=off -timeout 0
 
-# Go would reuse the results of tests that run the binary, although the binary has changed.
-test: ## run every Go test
-	go test -count 1 -vet=off $(AT_ONCE) $(SLOW) $(PACKAGES)
-	cd test/embedding && go test -vet=off ./...
+test: ## run the unit tests, the random ones with few seeds, and the binary once on three nodes
+	$(GOTEST) -short $(SLOW) $(PACKAGES)
 
-# Not test/arch, which only reads the source, nor the tests of the binary, which is built without the detector.
-NO_RACE := /test/(acl|amqp|arch|conversation|e2e|teams)$$
-race: ## run the Go tests under the race detector, the long random ones with fewer seeds
-	CGO_ENABLED=1 go test -race -short -timeout 18m -vet=off $(AT_ONCE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '$(NO_RACE)')
+e2e: build ## run the end-to-end tests, the commands of the manual, and a program that embeds balsa
+	$(SUITE) -tags e2e -short -parallel 4 $(addprefix ./test/,e2e teams amqp acl conversation)
+	cd test/embedding && $(GOTEST) ./...
+
+long: build ## run the tests that make test and make e2e shorten, at full length
+	$(SUITE) -tags e2e $(sort $(dir $(addprefix ./,$(shell git grep -l testing.Short '*.go'))))
+
+# Not test/arch, which only reads the source, nor test/smoke, whose binary has no detector.
+race: ## run the unit tests under the race detector
+	CGO_ENABLED=1 $(GOTEST) -race -short -p 3 -parallel 4 $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(arch|smoke)$$')
 
 lint: golangci ## check the Go code, the shell scripts and the Python examples (needs micromamba)
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
@@ -132,9 +144,11 @@ clients: build ## run real Kafka clients in six languages against three nodes
 sqs: build ## run boto3, the AWS SDKs for JavaScript and Java, and Celery against three nodes
 	test/sqs/run.sh $(if $(CI),--strict)
 
-amqp: build $(filter $(CURDIR)/.bin/%,$(RABBITMQ)) ## check the transcripts of AMQP with RabbitMQ, and run its clients against three nodes (needs micromamba)
-	RABBITMQ=$(RABBITMQ) go test -tags rabbitmq -count 1 -vet=off ./test/amqp -run TestRabbitMQ
+amqp: build ## run six clients of RabbitMQ against three nodes
 	test/amqp/clients/run.sh $(if $(CI),--strict)
+
+rabbitmq: $(filter $(CURDIR)/.bin/%,$(RABBITMQ)) ## check the transcripts of AMQP with a real RabbitMQ (needs micromamba)
+	RABBITMQ=$(RABBITMQ) go test -tags rabbitmq -count 1 -vet=off ./test/amqp -run TestRabbitMQ
 
 $(CURDIR)/.bin/rabbitmq-$(RABBITMQ_VERSION):
 	micromamba create -qy -p $@ -c conda-forge rabbitmq-server=$(RABBITMQ_VERSION)
@@ -143,29 +157,29 @@ console: build ## look at the web console with headless Chromium (CONSOLEFLAGS="
 	cd test/console && BALSA_BINARY=$(CURDIR)/bin/balsa go test -count 1 -timeout 14m -v . $(CONSOLEFLAGS)
 
 kgo: build ## run franz-go's own integration tests against three nodes (KGOFLAGS="flags of test/suites")
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags suites -timeout 0 -v ./test/suites -run TestFranzGo $(KGOFLAGS)
+	$(SUITE) -tags suites -v ./test/suites -run TestFranzGo $(KGOFLAGS)
 
 suites: build ## run sarama's and kafka-go's own tests, each against three nodes (SUITEFLAGS="flags of test/suites")
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags suites -timeout 0 -v ./test/suites -run 'TestSarama|TestKafkaGo' $(SUITEFLAGS)
+	$(SUITE) -tags suites -v ./test/suites -run 'TestSarama|TestKafkaGo' $(SUITEFLAGS)
 
 eos: build ## prove exactly-once processing while workers and nodes are killed (EOSFLAGS="flags of test/eos")
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags eos -timeout 0 -v ./test/eos -run TestExactlyOnce $(EOSFLAGS)
+	$(SUITE) -tags eos -v ./test/eos -run TestExactlyOnce $(EOSFLAGS)
 
 queue: build ## prove queue mode while workers and nodes are killed (QUEUEFLAGS="flags of test/queue")
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags queue -timeout 0 -v ./test/queue $(QUEUEFLAGS)
+	$(SUITE) -tags queue -v ./test/queue $(QUEUEFLAGS)
 	BALSA_BINARY=$(CURDIR)/bin/balsa go run ./test/sim -real queues -from 1 -count $(PLANS)
 
 hurt: build ## send one node of 4 GiB what could hurt it, while another client works
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags hurt -timeout 5m -v ./test/hurt -run TestHurt
+	$(SUITE) -tags hurt -timeout 5m -v ./test/hurt -run TestHurt
 
 # ARCHIVEFLAGS=-short has fewer faults, no versitygw and no Java.
 ARCHIVELONG := $(if $(filter -short,$(ARCHIVEFLAGS)),,yes)
 archive: build $(filter $(CURDIR)/.bin/%,$(WEED) $(if $(ARCHIVELONG),$(VERSITYGW))) ## try tiered topics and restores with SeaweedFS, versitygw and a folder (needs micromamba; ARCHIVEFLAGS="flags of test/archive")
-	WEED=$(WEED) VERSITYGW=$(VERSITYGW) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags archive -count 1 -timeout 0 -parallel 4 -v ./test/archive $(ARCHIVEFLAGS)
-	$(if $(ARCHIVELONG),WEED=$(WEED) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags 'archive programs' -count 1 -timeout 0 -v ./test/programs -run TestArchive)
+	WEED=$(WEED) VERSITYGW=$(VERSITYGW) $(SUITE) -tags archive -parallel 4 -v ./test/archive $(ARCHIVEFLAGS)
+	$(if $(ARCHIVELONG),WEED=$(WEED) $(SUITE) -tags 'archive programs' -v ./test/programs -run TestArchive)
 
 archive-speed: build $(filter $(CURDIR)/.bin/%,$(WEED)) ## measure producing and replay with an archive (ARCHIVEFLAGS="flags of test/archive/speed")
-	WEED=$(WEED) BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags archive -count 1 -timeout 0 -v ./test/archive/speed $(ARCHIVEFLAGS)
+	WEED=$(WEED) $(SUITE) -tags archive -v ./test/archive/speed $(ARCHIVEFLAGS)
 
 $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION)/bin/weed:
 	micromamba create -qy -p $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION) -c conda-forge seaweedfs=$(SEAWEEDFS_VERSION)
@@ -174,26 +188,29 @@ $(CURDIR)/.bin/versitygw-$(VERSITYGW_VERSION)/versitygw:
 	GOBIN=$(@D) go install github.com/versity/versitygw/cmd/versitygw@$(VERSITYGW_VERSION)
 
 programs: build ## run Kafka Streams, Connect, MirrorMaker 2 and console tools on three nodes (PROGRAMFLAGS="flags of test/programs")
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags programs -timeout 0 -v ./test/programs $(PROGRAMFLAGS)
+	$(SUITE) -tags programs -v ./test/programs $(PROGRAMFLAGS)
 
 schemas: build ## exchange Avro, Protobuf and JSON Schema with Confluent's serializers, through Apicurio on three nodes
 	test/schemas/install.sh
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags schemas -count 1 -vet=off -v ./test/schemas
+	$(SUITE) -tags schemas -v ./test/schemas
 
 examples: build ## run the shop of examples/, kill each program in the middle, and check the results
 	BALSA_BINARY=$(CURDIR)/bin/balsa examples/check.sh
 
-compat: build ## try data and programs of released versions with this one
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags compat -timeout 0 -v ./test/compat
+compat: build ## try data and programs of released versions with this one (COMPATFLAGS=-last: only the last)
+	$(SUITE) -tags compat -v ./test/compat $(COMPATFLAGS)
 
 crash: build ## kill, pause and power-fail nodes under load, ROUNDS times each
-	BALSA_BINARY=$(CURDIR)/bin/balsa go test -tags crash -timeout 0 -v ./test/crash -rounds $(ROUNDS) $(CRASHFLAGS)
+	$(SUITE) -tags crash -v ./test/crash -rounds $(ROUNDS) $(CRASHFLAGS)
 	BALSA_BINARY=$(CURDIR)/bin/balsa go run ./test/sim -real streams -from 1 -count $(PLANS)
 
 sim: ## simulate clusters under faults with new seeds (SEED=n repeats one; SIMFLAGS="flags of test/sim")
 	go run ./test/sim $(if $(SEED),-seed $(SEED)) $(SIMFLAGS)
 
-ci: ## everything that continuous integration runs
+planted: ## require that each fault of test/sim/undone fails its checks (FAULT=pattern selects some)
+	go run ./test/sim -undone '$(FAULT)' $(SIMFLAGS)
+
+ci: ## run the checks that every change must pass
 	.ci/run
 
 clean: ## remove what was built; data stays

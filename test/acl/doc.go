@@ -14,7 +14,7 @@
 // Its JVM needs -Djava.security.auth.login.config=FILE, with a section KafkaServer that names
 // org.apache.kafka.common.security.scram.ScramLoginModule. Then run
 //
-//	go test ./test/acl -run TestRecord -record 127.0.0.1:9092,127.0.0.1:9093
+//	go test -tags e2e ./test/acl -run TestRecord -record 127.0.0.1:9092,127.0.0.1:9093
 //
 // The second file is of a Kafka with allow.everyone.if.no.acl.found=true, also with an empty data
 // directory. Add -generous for it.

@@ -66,7 +66,7 @@ func TestPackages(t *testing.T) {
 	}
 	tool := strings.TrimSpace(run(t, root, "go", "tool", "-modfile=scripts/tools/go.mod", "-n", "apidiff"))
 	apidiff := func(t *testing.T, dir string, args ...string) string {
-		// With the flags of `make build`, the compiler finds the packages in its cache.
+		// With the flags of releases.Build, the compiler finds the packages in its cache.
 		flags := "GOFLAGS=" + os.Getenv("GOFLAGS") + " -trimpath -buildvcs=false"
 		return run(t, dir, "env", append([]string{"CGO_ENABLED=0", flags, tool, "-m"}, args...)...)
 	}

@@ -4,7 +4,7 @@
 // To record Kafka's answers again, run a single node of Apache Kafka with an empty data directory.
 // Then run
 //
-//	go test ./test/conversation -run TestConversation/fetch -record 127.0.0.1:9092
+//	go test -tags e2e ./test/conversation -run TestConversation/fetch -record 127.0.0.1:9092
 //
 // "administration" needs a node without topics, and "groups" one without groups. "security" needs
 // the settings authorizer.class.name of the StandardAuthorizer and super.users=User:ANONYMOUS.

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build e2e && linux
 
 package e2e
 
@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -164,16 +165,18 @@ func (tr *tracer) stop(t *testing.T) []call {
 		for line := range strings.Lines(string(text)) {
 			c, ok, err := parseCall(strings.TrimSpace(line))
 			must(t, err)
-			if !ok {
-				continue
+			if ok {
+				calls = append(calls, c)
 			}
-			for _, f := range c.files {
-				if strings.HasPrefix(f, "socket:[") {
-					testenv.Missing(t, "strace cannot tell sockets apart here: the kernel has no sock_diag")
-				}
-			}
-			calls = append(calls, c)
 		}
+	}
+	uses := func(kind string) bool {
+		isKind := func(file string) bool { return strings.HasPrefix(file, kind) }
+		return slices.ContainsFunc(calls, func(c call) bool { return slices.ContainsFunc(c.files, isKind) })
+	}
+	// A socket that is not connected has no name on any kernel, so one such socket proves nothing.
+	if uses("socket:[") && !uses("TCP") {
+		testenv.Missing(t, "strace cannot tell sockets apart here: the kernel has no sock_diag")
 	}
 	return calls
 }

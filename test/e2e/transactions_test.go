@@ -1,3 +1,5 @@
+//go:build e2e
+
 package e2e
 
 import (
@@ -25,7 +27,7 @@ var (
 // TestTransactionProtocol runs every step of the transaction protocol, also invalid ones. The
 // answers must be those of Apache Kafka 4.4.0 in testdata, which were recorded with
 //
-//	go test ./test/e2e -run TestTransactionProtocol -kafka 127.0.0.1:9092
+//	go test -tags e2e ./test/e2e -run TestTransactionProtocol -kafka 127.0.0.1:9092
 //
 // against one node with transaction.abort.timed.out.transaction.cleanup.interval.ms=200. Producer
 // ids are numbered in the order in which they appear.

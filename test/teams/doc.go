@@ -8,8 +8,8 @@
 // TestAMQP tries each method of AMQP in turn. It must succeed with the rights that it needs, and
 // only with them. TestAMQPOwners checks for whom the broker routes.
 //
-//	go test ./test/teams -seed 7
-//	go test ./test/teams -run 'TestTeams/read\+write$'
+//	go test -tags e2e ./test/teams -seed 7
+//	go test -tags e2e ./test/teams -run 'TestTeams/read\+write$'
 //
 // BALSA_BINARY names another binary to try.
 package teams
