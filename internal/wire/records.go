@@ -42,8 +42,8 @@ func EndRecord[R any](d *RecordDecoder, record R) (R, error) {
 	return record, nil
 }
 
-// EncodeSnapshot returns a coordinator's snapshot, as ReplaySnapshot reads it. It has the records
-// that each passes to add. fields is their layout.
+// EncodeSnapshot returns a coordinator's snapshot, as ReplaySnapshot reads it. The function each must
+// call add for every record. fields is their layout.
 func EncodeSnapshot[R any](version byte, metadata uint64, fields func(R, *Fields) R, each func(add func(R))) []byte {
 	e := Encoder{B: []byte{version}}
 	e.Uvarint(metadata)

@@ -71,7 +71,7 @@ func (c *offsetCommit) add(t commitTopic, partition int32, o Offset, metadata *s
 	}
 }
 
-// finisher returns a function that replies, with its error for the partitions of the valid offsets.
+// finisher returns a function that sets the error code of each valid offset, and then replies.
 func (c *offsetCommit) finisher(resp kmsg.Response, reply Reply) func(*kerr.Error) {
 	codes := c.codes
 	return func(err *kerr.Error) {

@@ -146,7 +146,7 @@ type Broker struct {
 	Elections    Elections
 	Quorum       Quorum
 	Markers      Markers
-	Partitions   Partitions        // LocalPartitions(manager)
+	Partitions   Partitions        // LocalPartitions(manager); set it before NewDispatcher
 	Configs      *cluster.Resolver // for DescribeConfigs
 	AutoCreate   bool              // auto.create.topics.enable
 	LogDir       string            // log.dirs, for DescribeLogDirs

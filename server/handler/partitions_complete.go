@@ -18,26 +18,26 @@ import (
 // completePartitions is Partitions with the methods that the released interface lacks.
 type completePartitions interface {
 	Partitions
-	// find is Get.
+	// find is like Get, but returns a completeReplica.
 	find(topic cluster.TopicID, partition int32) (completeReplica, error)
-	// newShareWaiter is NewWaitingFetch with WaitingFetch.SetIdleSince.
+	// newShareWaiter is like NewWaitingFetch, for a member that has been idle since a time.
 	newShareWaiter(minBytes int64, idleSince time.Time) Waiter
 }
 
 // completeReplica is Replica with the methods that the released interface lacks.
 type completeReplica interface {
 	Replica
-	// produceFrom is Partition.ProduceFrom.
+	// produceFrom is like Produce, with the sender's client id and rights.
 	produceFrom(from sender, b batch.Batch, v *partition.Verification) (Append, error)
 	// logStart returns the log start offset, or -1 if it is unknown.
 	logStart() log.Offset
-	// shareUrgent is Engine.Urgent.
+	// shareUrgent reports whether records of high priority wait; see Engine.Urgent.
 	shareUrgent(group string) bool
-	// followedBacklog is Engine.FollowedBacklog.
+	// followedBacklog is not 0 if this follower sees waiting records; see Engine.FollowedBacklog.
 	followedBacklog(group string) int64
-	// acquired is Delivery.Acquired, for a result of this replica.
+	// acquired returns the locked records in a result of this replica.
 	acquired(a ShareAcquiring) []share.Acquisition
-	// purged is Decision.Purged, for a result of this replica. ok is false if it cannot purge.
+	// purged counts the discarded records in a result of this replica. ok is false if it cannot purge.
 	purged(c ShareChange) (records int64, ok bool)
 	// inspector returns nil if the replica cannot be part of a queue.
 	inspector() queueInspector
@@ -45,9 +45,9 @@ type completeReplica interface {
 
 // queueInspector answers the tagged fields of ListOffsets.
 type queueInspector interface {
-	// LastTick is Partition.LastTick.
+	// LastTick returns the last tick of a schedule's producer; see Partition.LastTick.
 	LastTick(producer int64) (last time.Time, leads bool)
-	// states is Engine.States.
+	// states returns the delivery states of records; see Engine.States.
 	states(q queueing.StateQuery) (queueing.States, error)
 }
 
@@ -61,7 +61,8 @@ func adaptPartitions(p Partitions) completePartitions {
 	return adaptedPartitions{p}
 }
 
-// adaptedPartitions may wrap LocalPartitions, so the adapters use every method that a result has.
+// adaptedPartitions adapts a program's own Partitions. That may wrap LocalPartitions, so its results
+// are checked for optional methods.
 type adaptedPartitions struct{ Partitions }
 
 func (a adaptedPartitions) find(topic cluster.TopicID, p int32) (completeReplica, error) {

@@ -21,7 +21,7 @@ type completeQueues interface {
 
 var _ completeQueues = (*queue.Pool)(nil)
 
-// adaptQueues takes the methods that q lacks from refusing.
+// adaptQueues returns q with defaults for its missing methods. The defaults return errors.
 func adaptQueues(q Queues) completeQueues {
 	if complete, ok := q.(completeQueues); ok {
 		return complete

@@ -76,7 +76,7 @@ func Wrap(s Store, keyFile string) (*Opened, error) {
 	return newOpened(counted{s, c}, c, keyFile)
 }
 
-// completeStore is a Store with its optional part. counted makes one of any Store.
+// completeStore is a Store with conditional writes. The type counted adapts any Store.
 type completeStore interface {
 	Store
 	Conditional
