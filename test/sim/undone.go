@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -63,10 +64,11 @@ func (s *session) find(ctx context.Context, p *patch, unpatched func() (string, 
 		return nil, err
 	}
 	for _, test := range p.tests {
-		if err := s.findWithTest(ctx, test, changed); err != nil {
+		failure, err := s.findWithTest(ctx, test, changed)
+		if err != nil {
 			return nil, err
 		}
-		evidence = append(evidence, test.name+" fails")
+		evidence = append(evidence, test.name+": "+failure)
 	}
 	if len(p.violations) == 0 {
 		return evidence, nil
@@ -84,23 +86,24 @@ func (s *session) find(ctx context.Context, p *patch, unpatched func() (string, 
 		return nil, err
 	}
 	defer os.RemoveAll(filepath.Dir(faulty))
-	runs, err := s.findWithPlan(ctx, saved, p.violations, inBubble(faulty), inBubble(sound))
-	return append(evidence, fmt.Sprintf("%q in run %d", p.violations, runs)), err
+	violation, err := s.findWithPlan(ctx, saved, p.violations, inBubble(faulty), inBubble(sound))
+	return append(evidence, violation), err
 }
 
-// findWithPlan returns how many runs of a plan it took to show the violations. Others do not count:
-// a crash says nothing about the check for lost records.
+// findWithPlan runs a plan until it shows the wanted violations, and describes that run. Other
+// violations do not count: a crash says nothing about the check for lost records.
 func (s *session) findWithPlan(
 	ctx context.Context, p *plan.Plan, want []check.Kind, faulty, sound runner,
-) (int, error) {
+) (string, error) {
 	found := s.firstShowing(ctx, faulty, repeat(p, ordersToFind), want)
 	if found == nil {
-		return 0, fmt.Errorf("%d runs of the plan do not show %q", ordersToFind, want)
+		return "", fmt.Errorf("%d runs of the plan do not show %q", ordersToFind, want)
 	}
 	if control := s.runPlan(ctx, sound, found.plan); control.failed() {
-		return 0, fmt.Errorf("the plan also fails without the patch: %s", control.headline())
+		return "", fmt.Errorf("the plan also fails without the patch: %s", control.headline())
 	}
-	return int(found.plan.Order-p.Order) + 1, nil
+	found.Violations = slices.DeleteFunc(found.Violations, func(v check.Violation) bool { return v.Kind != want[0] })
+	return found.headline(), nil
 }
 
 // firstShowing returns the first run with all the wanted violations, or nil.
@@ -118,18 +121,23 @@ func (r *run) shows(kinds []check.Kind) bool {
 	return !slices.ContainsFunc(kinds, func(k check.Kind) bool { return r.Violations.Count(k) == 0 })
 }
 
-func (s *session) findWithTest(ctx context.Context, test namedTest, changed map[string]string) error {
-	switch failure, err := s.runTest(ctx, test, changed); {
-	case err != nil:
-		return err
-	case failure == "":
-		return fmt.Errorf("%s passes with the patch", test.name)
+// testFailure matches the line with which a test fails. A test that is killed prints none.
+var testFailure = regexp.MustCompile(`(?m)^(--- FAIL|panic|fatal error): .*`)
+
+// findWithTest requires that a test fails only on the changed code, and describes the failure.
+func (s *session) findWithTest(ctx context.Context, test namedTest, changed map[string]string) (string, error) {
+	failure, err := s.runTest(ctx, test, changed)
+	if err != nil {
+		return "", err
 	}
-	failure, err := s.runTest(ctx, test, nil)
-	if failure != "" {
-		return fmt.Errorf("%s also fails without the patch:\n%s", test.name, failure)
+	if !testFailure.MatchString(failure) {
+		return "", fmt.Errorf("%s does not fail with the patch\n%s", test.name, failure)
 	}
-	return err
+	control, err := s.runTest(ctx, test, nil)
+	if control != "" {
+		return "", fmt.Errorf("%s also fails without the patch:\n%s", test.name, control)
+	}
+	return testFailure.FindString(failure), err
 }
 
 // runTest runs a test on changed code, and returns its output if it fails. It returns an error if

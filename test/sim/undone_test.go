@@ -133,7 +133,7 @@ func TestFindWithPlan(t *testing.T) {
 		faulty, sound runner
 		want          string
 	}{
-		"found":             {showing(crash, lost), showing(), "3 <nil>"},
+		"found":             {showing(crash, lost), showing(), "order 2: lost"},
 		"blind check":       {showing(), showing(), "do not show"},
 		"another violation": {showing(crash), showing(), "do not show"},
 		"fails anyway":      {showing(lost), showing(lost), "also fails without the patch"},
@@ -163,11 +163,11 @@ func TestFindWithTest(t *testing.T) {
 	for _, c := range []struct{ test, value, want string }{
 		{"TestSharp", "false", "<nil>"},
 		{"TestSharp", "undefined", "did not run"},
-		{"TestBlind", "false", "passes with the patch"},
+		{"TestBlind", "false", "does not fail with the patch"},
 		{"TestBroken", "false", "also fails without the patch"},
 	} {
 		changed := map[string]string{filepath.Join(s.root, "m.go"): "package m; const ok = " + c.value}
-		err := s.findWithTest(t.Context(), namedTest{".", c.test}, changed)
+		_, err := s.findWithTest(t.Context(), namedTest{".", c.test}, changed)
 		if !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s with ok = %s: got %v, want %q", c.test, c.value, err, c.want)
 		}
