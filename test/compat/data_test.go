@@ -150,12 +150,16 @@ func (u *upgrade) views() []string {
 // knows only the member id, which follows in parentheses.
 var holderName = regexp.MustCompile(`("holder":")[^"(]*(\()`)
 
+// diskSize matches a size on disk. It changes with compaction and with internal entries.
+var diskSize = regexp.MustCompile(`( "(?:local_)?bytes":) [1-9]\d*`)
+
 // look runs released commands, because those have to keep working, too.
 func (u *upgrade) look() map[string][]string {
 	u.Helper()
 	seen := map[string][]string{}
 	for _, view := range u.views() {
-		lines := strings.Split(holderName.ReplaceAllString(u.old(strings.Fields(view)...), "$1$2"), "\n")
+		text := holderName.ReplaceAllString(u.old(strings.Fields(view)...), "$1$2")
+		lines := strings.Split(diskSize.ReplaceAllString(text, "$1 positive"), "\n")
 		lines = slices.DeleteFunc(withoutActivity(lines), changes)
 		slices.Sort(lines) // records of several partitions come in any order
 		seen[view] = lines
@@ -180,14 +184,10 @@ func withoutActivity(lines []string) (kept []string) {
 	return kept
 }
 
-// changes says whether a line may differ: it has a leader, an age, a size on disk, or a number that
-// the release printed wrong. Sizes change with compaction and with a queue's internal entries. The
-// first release counted delayed messages as waiting.
+// changes says whether a line may differ: it has a leader, an age, or a number that the release
+// printed wrong. The first release counted delayed messages as waiting.
 func changes(line string) bool {
-	names := []string{
-		`"leader`, `"isr"`, `"coordinator`, `"preferred`, `_seconds"`, `"waiting":`, `"delayed":`,
-		` "bytes": `, ` "local_bytes": `,
-	}
+	names := []string{`"leader`, `"isr"`, `"coordinator`, `"preferred`, `_seconds"`, `"waiting":`, `"delayed":`}
 	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(line, name) })
 }
 
