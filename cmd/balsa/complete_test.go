@@ -79,7 +79,7 @@ func TestCompletionInBash(t *testing.T) {
 		"balsa produce x -K : --acks|=|a":                       "all\n",
 	} {
 		got := inShell(t, "bash", `
-			source <(balsa completion bash)
+			eval "$(balsa completion bash)"
 			COMP_LINE=${1//|/} COMP_WORDS=(${1//|/ }) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
 			_balsa; echo "${COMPREPLY[@]}"`, "bash", words)
 		if got != want {

@@ -132,7 +132,6 @@ func TestUnreachableBrokers(t *testing.T) {
 // A broker may advertise an address that clients cannot reach. The error names that address,
 // because the user has not written it.
 func TestUnreachableAdvertisedAddress(t *testing.T) {
-	t.Parallel()
 	k := newKafka(t)
 	k.cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.cluster.KeepControl()

@@ -63,7 +63,6 @@ func TestResetDoesNotWaitForOtherTopics(t *testing.T) {
 
 // A partition without a leader ends a reader of its topic. Other topics stay readable.
 func TestConsumeWithoutLeader(t *testing.T) {
-	t.Parallel()
 	k := newKafka(t, kfake.SeedTopics(1, "log", "lost"))
 	loseLeader(k.cluster, "lost")
 	k.must("", "consume", "log", "--exit")

@@ -83,7 +83,7 @@ func checkCompletion(t *testing.T, address string) {
 		t.Errorf("completions of groups: %q", stdout)
 	}
 	got := inShell(t, "bash", `
-		source <(balsa completion bash)
+		eval "$(balsa completion bash)"
 		COMP_LINE='balsa group describe b\;' COMP_WORDS=(balsa group describe 'b\;') COMP_CWORD=3
 		_balsa; echo "${COMPREPLY[@]}"`)
 	if want := `b\;\ \$\(c\)` + "\n"; got != want {

@@ -17,6 +17,7 @@ func TestManualOfPackages(t *testing.T) {
 	if runtime.GOOS != "linux" || exec.CommandContext(t.Context(), "git", "rev-parse").Run() != nil {
 		testenv.Missing(t, "packages are built on Linux, in a clone")
 	}
+	testenv.DependOn(t, "../../deploy", "../../docs", "../../examples", "../../README.md")
 	dir := t.TempDir()
 	if out, err := exec.CommandContext(t.Context(), "../../deploy/manual.sh", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -15,6 +15,7 @@ func TestVersionCountsFromTheLastRelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	testenv.DependOn(t, makefile)
 	const history = `
 		unset MAKEFLAGS $(git rev-parse --local-env-vars)
 		export GIT_CONFIG_GLOBAL=/dev/null

@@ -4,13 +4,13 @@ package smoke
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"balsa/internal/testenv"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 )
@@ -19,8 +19,8 @@ const timeout = 2 * time.Minute
 
 func TestThreeNodesSurviveAKill(t *testing.T) {
 	f := fixture.New(t, fixture.Options{Name: "smoke"})
-	dependOnSource(f)
-	binary, err := harness.Build(f.Dir)
+	testenv.DependOn(t, sourceOfBinary(f)...)
+	binary, err := harness.BuildPackage(f.Dir, "balsa", "./cmd/balsa")
 	f.Must(err)
 	cluster := f.Start(harness.Options{Binary: binary, Nodes: 3})
 	balsa := func(input, command string) string {
@@ -67,15 +67,11 @@ func numbers(from, to int) string {
 	return lines.String()
 }
 
-// dependOnSource makes Go run the test again after a change of the binary's source. Go's result
-// cache tracks the files that a test looks at, but not those that its child processes read.
-func dependOnSource(f *fixture.Fixture) {
-	const format = `{{if and .Module .Module.Main}}{{println .Module.GoMod}}{{println .Dir}}` +
+// sourceOfBinary returns the files of this module that the binary is built from.
+func sourceOfBinary(f *fixture.Fixture) []string {
+	const format = `{{if and .Module .Module.Main}}{{println .Module.GoMod}}` +
 		`{{range .GoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .EmbedFiles}}{{$.Dir}}/{{println .}}{{end}}{{end}}`
 	paths, err := exec.CommandContext(f.Context(), "go", "list", "-deps", "-f", format, "balsa/cmd/balsa").Output()
 	f.Must(err)
-	for path := range strings.Lines(string(paths)) {
-		_, err := os.Stat(strings.TrimSuffix(path, "\n"))
-		f.Must(err)
-	}
+	return strings.Split(strings.TrimSpace(string(paths)), "\n")
 }
