@@ -51,7 +51,7 @@ BENCH    ?= --records 1000000 --size 1024 --partitions 12
 .PHONY: fmt bench cluster demo fuzz clients sqs amqp rabbitmq console kgo suites eos queue hurt archive archive-speed
 .PHONY: programs schemas examples crash sim planted ci clean help
 
-build: ## build bin/balsa (CGO_ENABLED=0: static, as in the packages)
+build: ## build bin/balsa (set CGO_ENABLED=0 for a static binary, as in the packages)
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
 
 # Under sudo there may be no go. Then it installs what `make` has built before.
@@ -66,7 +66,7 @@ packages: build ## build archives, .deb, .rpm, container images and the Helm cha
 
 chart: build $(filter $(CURDIR)/.bin/%,$(HELM)) ## render the Helm chart and check it (needs micromamba, or HELM=helm)
 	$(HELM) lint --strict deploy/helm/balsa
-	HELM=$(HELM) $(SUITE) -tags chart ./test/deploy
+	HELM=$(HELM) $(SUITE) -timeout $(TIMEOUT) -tags chart ./test/deploy
 
 $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm:
 	micromamba create -qy -p $(CURDIR)/.bin/helm-$(HELM_VERSION) -c conda-forge kubernetes-helm=$(HELM_VERSION)
@@ -77,10 +77,11 @@ packages-test: ## install each package in a throwaway copy of this machine and u
 run: build ## serve on localhost:9092, SQS clients on :9324, AMQP on :5672, probes and metrics on :9292, data in ./data
 	./bin/balsa server --sqs-listen localhost:9324 --amqp-listen localhost:5672
 
+# For each package. Go's ten minutes are too short for a slow machine.
+TIMEOUT ?= 1h
 # Many tests wait for elections and fsyncs, so more of them run at once than there are cores.
-# Go's default timeout is too short for a slow machine. The target lint runs vet.
-# With fewer garbage collections, linking and testing take a fifth less time.
-GOTEST := GOGC=300 go test -vet=off -timeout 1h -p 4 -parallel 8
+# With fewer garbage collections, linking and testing take a fifth less time. The target lint runs vet.
+GOTEST := GOGC=300 go test -vet=off -timeout $(TIMEOUT) -p 4 -parallel 8
 # These take longest, so they start first.
 SLOW := ./raft ./cmd/balsa ./server
 # For tests of the binary. Go would reuse their results although the binary has changed.
@@ -90,11 +91,11 @@ test: ## run the unit tests, the random ones with few seeds, and the binary once
 	$(GOTEST) -short $(SLOW) $(PACKAGES)
 
 e2e: build ## run the end-to-end tests, the commands of the manual, and a program that embeds balsa
-	$(SUITE) -tags e2e -short -parallel 4 $(addprefix ./test/,e2e teams amqp acl conversation)
+	$(SUITE) -timeout $(TIMEOUT) -tags e2e -short -parallel 4 $(addprefix ./test/,e2e teams amqp acl conversation)
 	cd test/embedding && $(GOTEST) ./...
 
 long: build ## run the tests that make test and make e2e shorten, at full length
-	$(SUITE) -tags e2e $(sort $(dir $(addprefix ./,$(shell git grep -l testing.Short '*.go'))))
+	$(SUITE) -timeout $(TIMEOUT) -tags e2e $(sort $(dir $(addprefix ./,$(shell git grep -l testing.Short '*.go'))))
 
 # Not test/arch, which only reads the source, nor test/smoke, whose binary has no detector.
 race: ## run the unit tests under the race detector
@@ -192,7 +193,7 @@ programs: build ## run Kafka Streams, Connect, MirrorMaker 2 and console tools o
 
 schemas: build ## exchange Avro, Protobuf and JSON Schema with Confluent's serializers, through Apicurio on three nodes
 	test/schemas/install.sh
-	$(SUITE) -tags schemas -v ./test/schemas
+	$(SUITE) -timeout $(TIMEOUT) -tags schemas -v ./test/schemas
 
 examples: build ## run the shop of examples/, kill each program in the middle, and check the results
 	BALSA_BINARY=$(CURDIR)/bin/balsa examples/check.sh
