@@ -244,6 +244,23 @@ func TestCompactSharesForDeletion(t *testing.T) {
 	}
 }
 
+// A deletion at the end of a segment has the first offset of the next segment. A compaction that
+// begins at this offset must see it, or the deleted group returns on a replica that copies the log.
+func TestCompactSharesDeletionAtTheEndOfASegment(t *testing.T) {
+	k := newKeyedLog(t, 6, newMem(t))
+	k.share("+a1", 1)
+	k.append(k.batch(3, batch.BuildOptions{}), 1)
+	k.share("-a", 1)
+	for round, want := range [][]string{{"+a1", "-a"}, {"-a"}, nil} {
+		k.save()
+		k.compact(k.next, k.l.CleanedTo()) // it seals the segment
+		if got, _ := sharesIn(t, k.l); !slices.Equal(got, want) {
+			t.Errorf("round %d: left are %q, want %q", round, got, want)
+		}
+		k.append(k.batch(3, batch.BuildOptions{}), 1)
+	}
+}
+
 // TestDirtyCountsShares checks that entries about share groups count as dirty if they were appended
 // without any record, so that the next record has them compacted.
 func TestDirtyCountsShares(t *testing.T) {

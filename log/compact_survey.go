@@ -25,7 +25,8 @@ func (c *compaction) survey(ctx context.Context, v *view, from Offset) (*recordF
 	if c.args.Active != nil {
 		r.active = maps.Clone(c.args.Active())
 	}
-	for k := max(v.byOffset(from), 0); k+1 < len(v.segments) && v.segments[k].base < r.upTo; k++ {
+	// An internal entry has the offset of the next record, so it can lie in the segment before that record.
+	for k := max(v.byOffset(from-1), 0); k+1 < len(v.segments) && v.segments[k].base < r.upTo; k++ {
 		if err := c.surveySegment(ctx, v.segments[k], from, r); err != nil {
 			return nil, err
 		}
