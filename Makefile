@@ -49,7 +49,7 @@ BENCH    ?= --records 1000000 --size 1024 --partitions 12
 .DEFAULT_GOAL := build
 .PHONY: build install uninstall packages packages-test chart compat run test e2e long race lint modules golangci vuln
 .PHONY: fmt bench cluster demo fuzz clients sqs amqp rabbitmq console kgo suites eos queue hurt archive archive-speed
-.PHONY: programs schemas examples crash sim planted ci clean help
+.PHONY: programs schemas examples crash sim planted race-all ci clean help
 
 build: ## build bin/balsa (set CGO_ENABLED=0 for a static binary, as in the packages)
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -97,9 +97,17 @@ e2e: build ## run the end-to-end tests, the commands of the manual, and a progra
 long: build ## run the tests that make test and make e2e shorten, at full length
 	$(SUITE) -timeout $(TIMEOUT) -tags e2e $(sort $(dir $(addprefix ./,$(shell git grep -l testing.Short '*.go'))))
 
+RACE := CGO_ENABLED=1 $(GOTEST) -race -short -p 3 -parallel 4
+# Packages that start no goroutine, and the tools of tests.
+NO_RACE := /(test/.*|deploy/.*|protocol|rules/(queueing|routing|schedule)|server/(config|filter|group|streams|txn))$$
+
+race: ## run the unit tests under the race detector, except those in test/slow-under-race
+	$(RACE) -skip "^($$(grep ^Test test/slow-under-race | paste -sd '|' -))$$" \
+		$$(go list $(SLOW) $(PACKAGES) | grep -vE '$(NO_RACE)')
+
 # Not test/arch, which only reads the source, nor test/smoke, whose binary has no detector.
-race: ## run the unit tests under the race detector
-	CGO_ENABLED=1 $(GOTEST) -race -short -p 3 -parallel 4 $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(arch|smoke)$$')
+race-all: ## run all unit tests under the race detector
+	$(RACE) $$(go list $(SLOW) $(PACKAGES) | grep -vE '/test/(arch|smoke)$$')
 
 lint: golangci ## check the Go code, the shell scripts and the Python examples (needs micromamba)
 	@unformatted=$$($(TOOL) gofumpt -l $$(git ls-files -co --exclude-standard '*.go')); \
