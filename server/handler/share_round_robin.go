@@ -38,8 +38,8 @@ type groupPartition struct {
 	cluster.TopicPartition
 }
 
-// order returns the positions of a fetch's partitions in the order in which it asks them: those with
-// urgent records first, and otherwise the one that was served longest ago. So none waits for more
+// order returns the positions of a fetch's partitions in the order in which it asks them. Partitions
+// with urgent records come first, then the least recently served. So no partition waits for more
 // than maxUrgentResponses+1 responses for each other partition.
 func (rr *shareRoundRobin) order(group string, results []shareFetched) []int {
 	order := make([]int, len(results))

@@ -194,7 +194,7 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 		attributes = configured(name, current, parseExtras(current.Topic[ConfigExtras]))
 	}
 	if !c.config.DiskEncrypted {
-		attributes[attrSSE] = "false" // whatever was true when the attribute was set
+		attributes[attrSSE] = "false" // even if the disk was encrypted when the attribute was set
 	}
 	all := slices.Contains(r.AttributeNames, attrAll)
 	if all || slices.ContainsFunc(r.AttributeNames, func(name string) bool { return strings.HasPrefix(name, "Approximate") }) {
