@@ -69,6 +69,28 @@ func TestAddressesSurviveARestart(t *testing.T) {
 	}
 }
 
+func TestSavedAddressWinsOverOlderOnes(t *testing.T) {
+	fs := vfs.NewMem()
+	if err := restarted(t, fs).saveAddresses(imageOf(5, "a:1", "saved:1")); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		image *cluster.Image
+		want  []string
+	}{
+		"no metadata yet": {cluster.NewImage(), []string{"saved:1", "flag:1"}},
+		"older metadata":  {imageOf(3, "a:1", "older:1"), []string{"saved:1", "flag:1"}},
+		"newer metadata":  {imageOf(7, "a:1", "newer:1"), []string{"newer:1", "saved:1", "flag:1"}},
+	} {
+		n := restarted(t, fs)
+		n.settings.Peers = []config.Peer{{ID: 2, Address: "flag:1"}}
+		n.image = func() *cluster.Image { return c.image }
+		if got := n.addressesOf(2); !slices.Equal(got, c.want) {
+			t.Errorf("%s: it dials %v, want %v", name, got, c.want)
+		}
+	}
+}
+
 func TestUnusableAddressesAreReplaced(t *testing.T) {
 	peers := map[raft.NodeID]string{2: "wrong:1"}
 	for name, content := range map[string]any{

@@ -40,25 +40,30 @@ func (n *Node) Dial(ctx context.Context, node raft.NodeID, failed int) (net.Conn
 	return nc, err
 }
 
-// addressesOf returns the possible addresses of another broker, best first. The first is the one
-// that the broker reported when it registered or asked to join. The second is the one in the
-// configuration. The third is the one in addressesFile.
+// addressesOf returns the possible addresses of another broker, best first: the one with which it
+// asks to join, the one with which it last registered, and the one in --peers.
 //
 // Each may be outdated. A broker that was rebuilt elsewhere registers its new address, while the
 // configuration of the others stays the same. If all brokers have moved, only their new
 // configuration is right, because they cannot register before they have found one another.
 func (n *Node) addressesOf(node raft.NodeID) []string {
 	var addresses []string
-	if a := n.book.addressOf(node, n.image().Brokers[node].PeerAddress); a != "" {
-		addresses = append(addresses, a)
-	}
-	for _, p := range n.settings.Peers {
-		if raft.NodeID(p.ID) == node && !slices.Contains(addresses, p.Address) {
-			addresses = append(addresses, p.Address)
+	add := func(a string) {
+		if a != "" && !slices.Contains(addresses, a) {
+			addresses = append(addresses, a)
 		}
 	}
-	if a := n.book.lastSaved().Peers[node]; a != "" && !slices.Contains(addresses, a) {
-		addresses = append(addresses, a)
+	image, saved := n.image(), n.book.lastSaved()
+	registered := image.Brokers[node].PeerAddress
+	if image.Version < saved.MetadataVersion && saved.Peers[node] != "" {
+		registered = "" // a starting node goes through older images than the saved one
+	}
+	add(n.book.addressOf(node, registered))
+	add(saved.Peers[node])
+	for _, p := range n.settings.Peers {
+		if raft.NodeID(p.ID) == node {
+			add(p.Address)
+		}
 	}
 	return addresses
 }
