@@ -44,6 +44,12 @@ func (d *duplicates) note(incarnation uint64, now time.Time) {
 	}
 }
 
+func (d *duplicates) clear() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.seen = nil
+}
+
 func (d *duplicates) isCopy(incarnation uint64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -25,6 +25,7 @@ const (
 	frameCall
 	framePart
 	frameLargeSnapshot
+	frameRoster
 
 	frameResponse frameType = 0x80 // added to the type of the request
 	frameError    frameType = 0xff // body: see encodeError

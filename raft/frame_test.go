@@ -58,6 +58,7 @@ func FuzzInboundBodies(f *testing.F) {
 	f.Add(uint8(frameAppend), wire.Append(nil, &appendHeader{count: 1, batches: true}))
 	f.Add(uint8(frameVote), wire.Append(nil, &vote{term: 3}))
 	f.Add(uint8(frameHello), wire.Append(nil, &hello{from: 1, to: 2}))
+	f.Add(uint8(frameRoster), wire.Append(nil, &roster{joined: rosterEntries{{node: 1}: {}}}))
 	f.Fuzz(func(t *testing.T, typ uint8, body []byte) {
 		switch frameType(typ) {
 		case frameAppend:
@@ -70,6 +71,8 @@ func FuzzInboundBodies(f *testing.F) {
 			_ = decodeBody(body, &snapshotRequest{})
 		case frameHello:
 			_, _ = decodeHello(body)
+		case frameRoster:
+			_, _ = decodeRoster(body)
 		case frameCall:
 			_, _ = decodePosition(body)
 			_ = decodeBody(body, &memberRequest{})

@@ -73,6 +73,7 @@ type Host struct {
 	draining     atomic.Bool
 	cutTime      atomic.Int64 // see PlanCut, in ns since 1970; 0: none
 	stable       *stableDB
+	roster       *rosterStore
 	pool         buffers
 	answers      sync.Pool // empty channels for answers of the library
 	events       leadershipEvents
@@ -82,6 +83,8 @@ type Host struct {
 	deferral     deferral
 	quiet        quietWrites
 	budget       *throttle.Disk // may be nil
+
+	learnsCluster bool // HostConfig.Cluster was given
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -118,8 +121,12 @@ func NewHost(c HostConfig) (*Host, error) {
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }
 	}
-	if h.cluster == nil {
+	if h.learnsCluster = h.cluster != nil; !h.learnsCluster {
 		h.cluster = func() string { return "" }
+	}
+	self := func() clusterNode { return clusterNode{h.cluster(), h.node} }
+	if h.roster, err = openRosterStore(self, stable); err != nil {
+		return nil, errors.Join(err, stable.Close())
 	}
 	var nonce [8]byte
 	if _, err := rand.Read(nonce[:]); err != nil {

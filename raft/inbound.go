@@ -3,6 +3,7 @@ package raft
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ import (
 type inbound struct {
 	host   *Host
 	nc     net.Conn            // replaced by greet; see HostConfig.Secure
-	caller hello               // its from is NoNode until greet has admitted it
+	caller greeting            // its from is NoNode until greet has admitted it
 	memory *semaphore.Weighted // bytes of requests that are not answered yet
 	own    atomic.Int64        // the part of them that counts in no frameBudget
 	out    outbox
@@ -53,7 +54,7 @@ const (
 
 func newInbound(h *Host, nc net.Conn) *inbound {
 	return &inbound{
-		host: h, nc: nc, caller: hello{from: NoNode},
+		host: h, nc: nc, caller: greeting{hello: hello{from: NoNode}},
 		memory: semaphore.NewWeighted(inboundMemory), out: outbox{nc: nc, pool: &h.pool}, parts: partCollector{limits: h.large},
 	}
 }
@@ -77,7 +78,7 @@ func (in *inbound) serve(ctx context.Context) error {
 			return nil // the peer ended the connection, or is gone: its own link says more
 		}
 		// The caller may have connected before this node had reached the original.
-		if err := in.host.checkSingle(in.caller); err != nil {
+		if err := cmp.Or(in.host.checkDirectories(&in.caller), in.host.checkSingle(in.caller.hello)); err != nil {
 			return err
 		}
 		f, err := in.read(ctx, r)
@@ -89,63 +90,6 @@ func (in *inbound) serve(ctx context.Context) error {
 		}
 		in.dispatch(ctx, f)
 	}
-}
-
-// greet learns which node calls. It returns false if the connection served another purpose and is
-// done.
-func (in *inbound) greet(ctx context.Context) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
-	defer cancel()
-	if err := in.nc.SetDeadline(time.Now().Add(greetTimeout)); err != nil {
-		return false, err
-	}
-	if in.host.secure != nil {
-		nc, err := in.host.secure(ctx, in.nc)
-		if nc == nil || err != nil {
-			return false, err
-		}
-		in.nc, in.out.nc = nc, nc
-	}
-	f, err := readFrame(in.nc, &in.host.pool, maxHello)
-	if err != nil {
-		return false, fmt.Errorf("read hello: %w", err)
-	}
-	if f.typ != frameHello {
-		return false, fmt.Errorf("%w: want hello, got type %#x", errFrame, f.typ)
-	}
-	h, err := decodeHello(f.body)
-	if err == nil {
-		err = in.admit(h)
-	}
-	if err != nil {
-		in.respond(f, nil, err)
-		return false, err
-	}
-	in.caller = h
-	answer := hello{from: in.host.node, to: h.from, class: h.class, incarnation: in.host.incarnation}
-	in.respond(f, wire.Append(nil, &answer), nil)
-	return true, in.nc.SetDeadline(time.Time{})
-}
-
-// admit returns an error if the caller must not send requests to this node.
-func (in *inbound) admit(h hello) error {
-	if h.to != in.host.node && h.to != NoNode { // NoNode: see Introduce
-		return fmt.Errorf("caller wants node %d, this is node %d", h.to, in.host.node)
-	}
-	if h.from < 0 {
-		return fmt.Errorf("%w: node id %d", errFrame, h.from)
-	}
-	if in.host.identify != nil {
-		if err := in.host.identify(in.nc, h.from); err != nil {
-			return err
-		}
-	}
-	if own := in.host.cluster(); own != "" && h.cluster != "" && h.cluster != own {
-		// The metadata group and the coordinator shards have the same ids in every cluster. Without
-		// this check one cluster could overwrite the logs of another.
-		return fmt.Errorf("node %d has the data of cluster %s, but node %d that of cluster %s", h.from, h.cluster, in.host.node, own)
-	}
-	return in.host.checkSingle(h)
 }
 
 // respond answers a request and returns its memory to the pool.
@@ -178,6 +122,8 @@ func (in *inbound) dispatch(ctx context.Context, f frame) {
 		in.handlers.Go(func() { in.part(ctx, f) })
 	case frameSnapshot, frameLargeSnapshot:
 		in.handlers.Go(func() { in.snapshot(ctx, f) })
+	case frameRoster:
+		in.handlers.Go(func() { in.roster(f) })
 	case frameCall:
 		in.handlers.Go(func() { in.call(ctx, f) })
 	default:

@@ -97,7 +97,8 @@ func (j *joiner) begin() error {
 
 // admit accepts the first admission by a leader. It fails if the admission is for another
 // incarnation.
-func (j *joiner) admit(incarnation uint64, a admission) error {
+func (g *Group) admit(incarnation uint64, a admission) error {
+	j := &g.joiner
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !j.joining.Load() {
@@ -105,6 +106,11 @@ func (j *joiner) admit(incarnation uint64, a admission) error {
 	}
 	if incarnation != j.incarnation {
 		return fmt.Errorf("the admission is for incarnation %016x of the replica, but this is %016x", incarnation, j.incarnation)
+	}
+	if g.id == MetadataGroup {
+		if err := g.host.roster.admit(uint64(a.index)); err != nil {
+			return err
+		}
 	}
 	if j.admitted.index == 0 {
 		j.admitted = a

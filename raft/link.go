@@ -222,8 +222,18 @@ type hello struct {
 	from, to    NodeID // the sender, and the node that it expects at the other end
 	class       uint8
 	incarnation uint64 // a random number for each start of the sender's process
-	cluster     string // the id of the caller's cluster; empty if unknown, and in answers
+	cluster     string // the id of the sender's cluster; empty if unknown, and in answers without a roster
+
+	// The rosters follow if the caller offers its own and the answer accepts it.
+	offersRoster, acceptsRoster bool
 }
+
+// The flags of a hello share a byte with its class, because nothing can follow the cluster's id.
+// Releases without rosters echo that byte, so each direction needs its own flag.
+const (
+	helloOffersRoster  = 0x80
+	helloAcceptsRoster = 0x40
+)
 
 const helloMagic = 0x62616c31 // "bal1": the protocol and its version
 
@@ -235,7 +245,17 @@ func (h *hello) Fields(f *wire.Fields) {
 	}
 	wire.Fixed32(f, &h.from)
 	wire.Fixed32(f, &h.to)
-	wire.Byte(f, &h.class)
+	class := h.class
+	if h.offersRoster {
+		class |= helloOffersRoster
+	}
+	if h.acceptsRoster {
+		class |= helloAcceptsRoster
+	}
+	if wire.Byte(f, &class); f.Reading() {
+		h.class = class &^ (helloOffersRoster | helloAcceptsRoster)
+		h.offersRoster, h.acceptsRoster = class&helloOffersRoster != 0, class&helloAcceptsRoster != 0
+	}
 	wire.Fixed64(f, &h.incarnation)
 	cluster := []byte(h.cluster)
 	if f.Rest(&cluster); f.Reading() {

@@ -98,7 +98,12 @@ func (h *Host) serveMember(ctx context.Context, from NodeID, payload []byte) ([]
 		a, err := h.reportOn(g, repairer, id)
 		return wire.Append(nil, &a), err
 	case op == memberAdmit && g != nil:
-		return nil, g.joiner.admit(incarnation, admission{index: log.Index(r.index), term: r.term, leader: from})
+		if id == MetadataGroup {
+			if err := h.awaitCluster(ctx); err != nil {
+				return nil, err
+			}
+		}
+		return nil, g.admit(incarnation, admission{index: log.Index(r.index), term: r.term, leader: from})
 	case op == memberRebuild && g != nil && g.Incarnation() != incarnation:
 		return nil, fmt.Errorf("the order to rebuild %s is for incarnation %016x, but this is %016x", id, incarnation, g.Incarnation())
 	case op == memberRebuild && repairer != nil:

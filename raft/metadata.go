@@ -35,6 +35,8 @@ type Metadata struct {
 //
 // members is the initial membership, the same on every node. The first MetadataVoters of them vote,
 // the others are learners. A node that is given no members and has no data of the group joins it.
+//
+// Call it before Open, because it may find that the data directory was replaced (ErrReplaced).
 func (h *Host) OpenMetadata(dir string, members []NodeID, machine StateMachine) (*Metadata, error) {
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, MetadataFile)})
 	if err != nil {
@@ -83,6 +85,13 @@ func (h *Host) startMetadata(m *Metadata, dir string, members []NodeID) error {
 		if err != nil {
 			return fmt.Errorf("bootstrap metadata group: %w", err)
 		}
+	}
+	state := directoryMember
+	if m.Joining() {
+		state = directoryJoining
+	}
+	if err := h.roster.advance(state); err != nil {
+		return err
 	}
 	return h.startGroup(m.Group, conf, &metadataLog{m.bolt, m.Group, m.trimmer}, m.bolt, snaps)
 }

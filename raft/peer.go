@@ -12,6 +12,7 @@ import (
 
 	"balsa/internal/netio"
 	"balsa/internal/timers"
+	"balsa/log"
 )
 
 // peer is the outgoing link to one other node. The link is up while all its connections are.
@@ -31,10 +32,23 @@ type peer struct {
 
 // session is the set of connections that a link has from one connect to the next loss.
 type session struct {
-	conns       [linkClasses]*conn
-	incarnation uint64
-	done        chan struct{} // closed when any connection broke
-	window      congestionWindow
+	greeting
+	host   *Host
+	conns  [linkClasses]*conn
+	done   chan struct{} // closed when any connection broke
+	window congestionWindow
+
+	shared  atomic.Pointer[roster] // this node's roster at the last exchange
+	sharing chan struct{}          // holds a token while shareRoster exchanges
+}
+
+// request sends a request over the connection of a class, after any change of this node's roster.
+func (s *session) request(ctx context.Context, class int, typ frameType, body []byte, records *log.Slice,
+) ([]byte, error) {
+	if err := s.shareRoster(ctx); err != nil {
+		return nil, err
+	}
+	return s.conns[class].request(ctx, typ, body, records)
 }
 
 // responses returns how many responses have come over the session.
@@ -162,10 +176,11 @@ func (p *peer) await(ctx context.Context) (*session, error) {
 }
 
 func (p *peer) connect(ctx context.Context, failed int) (*session, error) {
-	s := &session{done: make(chan struct{})}
+	s := &session{host: p.host, done: make(chan struct{}), sharing: make(chan struct{}, 1)}
+	s.shared.Store(p.host.roster.current.Load()) // each greeting sends this one, or a later one
 	for class := range s.conns {
-		c, incarnation, err := p.dial(ctx, uint8(class), failed)
-		if err == nil && class > 0 && incarnation != s.incarnation {
+		c, answer, err := p.dial(ctx, uint8(class), failed)
+		if err == nil && class > 0 && answer.incarnation != s.incarnation {
 			err = errors.New("peer restarted while connecting")
 			c.close()
 		}
@@ -175,44 +190,49 @@ func (p *peer) connect(ctx context.Context, failed int) (*session, error) {
 			}
 			return nil, err
 		}
-		s.conns[class], s.incarnation = c, incarnation
+		s.conns[class], s.greeting = c, answer
 	}
 	return s, nil
 }
 
-func (p *peer) dial(ctx context.Context, class uint8, failed int) (*conn, uint64, error) {
+func (p *peer) dial(ctx context.Context, class uint8, failed int) (*conn, greeting, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	nc, err := p.host.dial(ctx, p.node, failed)
 	if err != nil {
-		return nil, 0, err
+		return nil, greeting{}, err
 	}
 	netio.DiscardOnClose(nc) // a request that its caller has given up must not arrive when the network heals
-	c, incarnation, err := p.greet(nc, class)
+	c, answer, err := p.greet(nc, class)
 	if err != nil {
 		p.host.warnConn(time.Now(), "could not greet a peer", nc.RemoteAddr().String(), err, "peer", p.node)
-		return nil, 0, errors.Join(err, nc.Close())
+		return nil, greeting{}, errors.Join(err, nc.Close())
 	}
-	return c, incarnation, nil
+	return c, answer, nil
 }
 
-func (p *peer) greet(nc net.Conn, class uint8) (*conn, uint64, error) {
+func (p *peer) greet(nc net.Conn, class uint8) (*conn, greeting, error) {
 	if err := nc.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
-		return nil, 0, err
+		return nil, greeting{}, err
 	}
 	c := newConn(nc, &p.host.pool)
 	h := hello{from: p.host.node, to: p.node, class: class, incarnation: p.host.incarnation, cluster: p.host.cluster()}
+	h.offersRoster = true
 	answer, err := c.greet(h)
 	if err != nil {
-		return nil, 0, err
+		return nil, greeting{}, err
 	}
 	if answer.from != p.node {
-		return nil, 0, fmt.Errorf("node %d answers at the address of node %d", answer.from, p.node)
+		return nil, greeting{}, fmt.Errorf("node %d answers at the address of node %d", answer.from, p.node)
 	}
 	if err := p.checkNoCopy(answer.incarnation); err != nil {
-		return nil, 0, err
+		return nil, greeting{}, err
 	}
-	return c, answer.incarnation, nc.SetDeadline(time.Time{})
+	greeted, err := p.host.greetRoster(c, answer)
+	if err != nil {
+		return nil, greeting{}, err
+	}
+	return c, greeted, nc.SetDeadline(time.Time{})
 }
 
 // request sends a request over the connection of a class. It fails at once if the link is down.
@@ -221,7 +241,7 @@ func (p *peer) request(ctx context.Context, class int, typ frameType, body []byt
 	if s == nil {
 		return nil, ErrUnreachable
 	}
-	return s.conns[class].request(ctx, typ, body, nil)
+	return s.request(ctx, class, typ, body, nil)
 }
 
 func bulkClass(g GroupID) int { return classBulk + int(g.hash()%(linkClasses-classBulk)) }

@@ -61,7 +61,11 @@ func (g *Group) Reconcile(ctx context.Context, target Target) (Reconciled, error
 	case stepWait:
 		return Reconciled{Waiting: s.why, CatchingUp: s.catchingUp}, nil
 	}
-	return Reconciled{}, g.takeStep(ctx, s)
+	err := g.takeStep(ctx, s)
+	if errors.Is(err, errDirectoryJoins) {
+		return Reconciled{Waiting: err.Error()}, nil
+	}
+	return Reconciled{}, err
 }
 
 // takeStep carries out a step.
@@ -74,26 +78,16 @@ func (g *Group) takeStep(ctx context.Context, s step) error {
 	case stepRemove:
 		return g.remove(ctx, s.node)
 	case stepAdmit:
-		return g.admitLearner(ctx, s)
+		if err := g.admitLearner(ctx, s.node, s.incarnation); err != nil {
+			return fmt.Errorf("admit node %d to group %s: %w", s.node, g.id, err)
+		}
+		return nil
 	case stepRebuild:
 		return g.rebuild(ctx, s)
 	case stepTransfer:
 		return g.TransferLeadership(ctx, s.node)
 	}
 	return fmt.Errorf("no such step: %d", s.kind)
-}
-
-// admitLearner tells a joining replica up to which entry it must catch up to become a full member.
-func (g *Group) admitLearner(ctx context.Context, s step) error {
-	index, term, err := g.proven(ctx)
-	if err != nil {
-		return err
-	}
-	request := wire.Append(nil, &memberRequest{op: memberAdmit, group: g.id, incarnation: s.incarnation, index: uint64(index), term: term})
-	if _, err := g.host.Call(ctx, s.node, memberService, request); err != nil {
-		return fmt.Errorf("admit node %d to group %s: %w", s.node, g.id, err)
-	}
-	return nil
 }
 
 // rebuild makes a replica start again with nothing. First it proves that the replica's removal as a

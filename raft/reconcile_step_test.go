@@ -114,11 +114,12 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var j joiner
+	g := &Group{id: id}
+	j := &g.joiner
 	if err := j.load(stable); err != nil || !j.joining.Load() || j.incarnation == 0 {
 		t.Fatalf("joining %v, incarnation %d, %v", j.joining.Load(), j.incarnation, err)
 	}
-	guard := votingGuard{stable, &j}
+	guard := votingGuard{stable, j}
 	if err := guard.SetUint64(lastVoteTerm, 3); err == nil {
 		t.Error("recorded the term of a vote")
 	}
@@ -128,7 +129,7 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 	if err := guard.SetUint64([]byte("CurrentTerm"), 3); err != nil {
 		t.Errorf("term: %v", err)
 	}
-	if err := j.admit(j.incarnation+2, admission{index: 1}); err == nil {
+	if err := g.admit(j.incarnation+2, admission{index: 1}); err == nil {
 		t.Error("took the admission of another incarnation")
 	}
 	if ids, err := db.groups(); err != nil || len(ids) != 2 || ids[0] != id {

@@ -96,7 +96,7 @@ func (t *groupTransport) exchange(s *session, n NodeID, c *chunk, resp *hraft.Ap
 			body = wire.Append(body, (*metadataEntry)(l))
 		}
 	}
-	answer, err := s.conns[appendClass(t.group, c.records.Bytes)].request(t.ctx, frameAppend, body, &c.records)
+	answer, err := s.request(t.ctx, appendClass(t.group, c.records.Bytes), frameAppend, body, &c.records)
 	if err != nil {
 		return err
 	}

@@ -251,7 +251,7 @@ func (s *transcript) relay(r route, from, to net.Conn, show func(frame) string) 
 
 func (s *transcript) showRequest(f frame) string {
 	switch f.typ {
-	case frameHello, frameHeartbeats, frameAppend:
+	case frameHello, frameRoster, frameHeartbeats, frameAppend:
 		return ""
 	case frameCall:
 		var q preVoteRequest
@@ -269,7 +269,7 @@ func (s *transcript) showRequest(f frame) string {
 
 func (s *transcript) showResponse(f frame) string {
 	switch f.typ - frameResponse {
-	case frameHello, frameHeartbeats, frameAppend:
+	case frameHello, frameRoster, frameHeartbeats, frameAppend:
 		return ""
 	case frameCall:
 		var a preVoteResponse

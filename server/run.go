@@ -39,7 +39,7 @@ func (s *Server) Run(ctx context.Context) error {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
 	wg.Go(func() { s.followMetadata(background) })
-	wg.Go(func() { s.controller.Run(background) })
+	wg.Go(func() { s.runController(background) })
 	wg.Go(func() { s.manager.Run(background) })
 	wg.Go(func() { s.manager.RunCleaner(background) })
 	wg.Go(func() { s.leaders.Run(background, s.stage.ready) })
@@ -66,11 +66,15 @@ func (s *Server) Run(ctx context.Context) error {
 	serving, refuse := context.WithCancel(ctx)
 	defer refuse()
 	asked := make(chan struct{})
-	var foreign error // read after wg.Wait
+	var foreign, replaced error // read after wg.Wait
 	wg.Go(func() {
 		if foreign = s.members.WatchCluster(background, asked); foreign != nil {
 			refuse()
 		}
+	})
+	wg.Go(func() {
+		replaced = s.watchReplaced(background)
+		refuse()
 	})
 	err := s.serve(serving, background, asked)
 
@@ -99,7 +103,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	stop()
 	wg.Wait()
-	err = errors.Join(err, foreign, s.Close())
+	err = errors.Join(err, foreign, replaced, s.Close())
 	s.logger.Info("stopped")
 	return err
 }

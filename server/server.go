@@ -124,7 +124,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	s.machine.Observe(s.guard.logins)
 	s.scheduler = s.newScheduler()
 	if err := s.open(); err != nil {
-		return nil, errors.Join(err, s.Close())
+		return nil, errors.Join(s.explainReplaced(err), s.Close())
 	}
 	return s, nil
 }

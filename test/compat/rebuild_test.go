@@ -3,6 +3,8 @@
 package compat
 
 import (
+	"context"
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -40,11 +42,41 @@ func rebuild(t *testing.T, r release, leaders, joiner string) {
 	}
 	lost, seeds := nodes[2], f.Cluster.Seeds()
 	f.Must(lost.Kill())
-	f.Must(os.RemoveAll(lost.DataDir))
+	f.Must(os.Rename(lost.DataDir, lost.DataDir+"-old"))
 	lost.Argv[0] = joiner
 	lost.Argv = append(lost.Argv, "--join", seeds[:strings.LastIndex(seeds, ",")])
 	f.Must(f.Cluster.Restore(f.Within(timeout), lost))
 	run(t, "", leaders, "cluster", "status", "--wait", timeout.String(), "--nodes", "3", "--brokers", nodes[0].Address)
 	f.Must(nodes[0].Kill()) // a majority now needs the rebuilt node
 	write()
+	if joiner != r.binary {
+		returnOldMachine(f, r, lost, joiner)
+	}
+}
+
+// returnOldMachine finishes the upgrade. Then the replaced disk returns, first with its release, and
+// then upgraded.
+func returnOldMachine(f *fixture.Fixture, r release, lost *harness.Node, binary string) {
+	nodes := f.Cluster.Nodes
+	nodes[0].Argv[0] = binary
+	f.Must(f.Cluster.Restore(f.Within(timeout), nodes[0]))
+	replace(f, nodes[1], binary)
+	f.Must(lost.Kill())
+	f.Must(os.RemoveAll(lost.DataDir))
+	f.Must(os.Rename(lost.DataDir+"-old", lost.DataDir))
+	awaitLine := func(n *harness.Node, text string) {
+		f.Eventually(n.Name+" logs "+text, timeout, func(context.Context) error {
+			if lines := n.LastLines(500); !strings.Contains(lines, text) {
+				return errors.New(lines)
+			}
+			return nil
+		})
+	}
+	lost.Argv[0] = r.binary
+	f.Must(lost.Start())
+	awaitLine(nodes[0], "stop this process if its machine was replaced")
+	f.Must(lost.Kill())
+	lost.Argv[0] = binary
+	f.Must(lost.Start())
+	awaitLine(lost, "move this directory away")
 }

@@ -117,7 +117,7 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		return joinAnswer{}, errors.New("this node has no cluster yet")
 	case r.ClusterID != "" && r.ClusterID != image.ClusterID:
 		return joinAnswer{}, fmt.Errorf("node %d has data of cluster %s, but this is cluster %s", r.Node, r.ClusterID, image.ClusterID)
-	case r.Node == j.node, registered && known.PeerAddress != r.PeerAddress && j.host.Alive(r.Node):
+	case r.Node == j.node, registered && known.PeerAddress != r.PeerAddress && !j.repeats(r) && j.host.Alive(r.Node):
 		return joinAnswer{}, fmt.Errorf("node id %d is in use by the broker at %s", r.Node, known.PeerAddress)
 	}
 	j.connect(r)
@@ -130,6 +130,14 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		return peer.Call(ctx, j.peers, leader, joinService, r)
 	}
 	return answer, nil
+}
+
+// repeats reports whether the last accepted request of a node came from the same address. A link to
+// that node may then lead to the caller itself, which registers only after its admission.
+func (j *joins) repeats(r joinRequest) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.asked[r.Node].address == r.PeerAddress
 }
 
 // connect notes the address of a broker that asks to join, and dials it.

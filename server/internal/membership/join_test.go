@@ -97,3 +97,26 @@ func TestJoinIsRefused(t *testing.T) {
 		t.Error("learned from another cluster")
 	}
 }
+
+// A joiner at a new address may wait long for a majority. Its own link must not make its id seem in use.
+func TestJoinerMayAskAgain(t *testing.T) {
+	host, err := raft.NewHost(raft.HostConfig{Node: 3, Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer host.Close()
+	j := &joins{
+		node: 1, addressBook: newAddressBook(),
+		host:   host, // says that node 3 is alive
+		image:  func() *cluster.Image { return imageOf(5, "one:1", "two:1", "old:1") },
+		leader: func() raft.NodeID { return 1 },
+	}
+	j.asked[3] = joining{address: "new:1"} // long ago
+	if _, err := j.serve(t.Context(), 3, joinRequest{Node: 3, PeerAddress: "other:1"}); err == nil {
+		t.Error("a third machine may take the id")
+	}
+	_, err = j.serve(t.Context(), 3, joinRequest{Node: 3, PeerAddress: "new:1"})
+	if err != nil || len(j.recent()) != 1 {
+		t.Errorf("joining: %v, %v", j.recent(), err)
+	}
+}

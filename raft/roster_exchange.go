@@ -1,0 +1,153 @@
+package raft
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"balsa/internal/wire"
+)
+
+// Two nodes exchange their rosters after the hello of each connection. They do so again before the
+// first request that follows a change. So a node never gets an entry of a log before it has stored
+// the roster that the entry's author had.
+
+// greeting is the result of the first frames of a connection.
+type greeting struct {
+	hello                 // of the peer
+	directory directoryID // of the peer
+	entry     rosterEntry // of the peer's node in this node's roster, at that time
+}
+
+// nodeOf returns the sender of a hello. A node that does not know its cluster yet assumes the sender's.
+func (h *Host) nodeOf(peer *hello) clusterNode {
+	return clusterNode{cmp.Or(h.cluster(), peer.cluster), peer.from}
+}
+
+// acceptDirectory returns an error if this node or the peer has a replaced directory. theirs is nil if
+// the peer's release has no roster.
+func (h *Host) acceptDirectory(peer hello, theirs *roster) (greeting, error) {
+	own, n := h.roster.current.Load(), h.nodeOf(&peer)
+	g := greeting{hello: peer, entry: own.joined[n]}
+	if theirs != nil {
+		g.directory = theirs.id
+	}
+	return g, cmp.Or(h.roster.checkSelf(), own.check(n, theirs))
+}
+
+// checkDirectories returns an error if either end's directory was replaced after a greeting.
+func (h *Host) checkDirectories(g *greeting) error {
+	e := h.roster.current.Load().joined[h.nodeOf(&g.hello)]
+	if g.incarnation != anonymous && e != g.entry && e.id != g.directory {
+		return fmt.Errorf("node %d: %w", g.from, ErrReplaced)
+	}
+	return h.roster.checkSelf()
+}
+
+// receiveRoster merges the roster in a frame into this node's, and returns it.
+func (h *Host) receiveRoster(body []byte) (*roster, error) {
+	theirs, err := decodeRoster(body)
+	if err != nil {
+		return nil, err
+	}
+	return theirs, h.mergeRoster(theirs.joined)
+}
+
+func (h *Host) encodedRoster() []byte { return wire.Append(nil, h.roster.current.Load()) }
+
+// greetRoster is the caller's side of the first exchange on a connection.
+func (h *Host) greetRoster(c *conn, answer hello) (greeting, error) {
+	if !answer.acceptsRoster {
+		return h.acceptDirectory(answer, nil)
+	}
+	if err := c.write(frameRoster, 0, h.encodedRoster(), nil); err != nil {
+		return greeting{}, err
+	}
+	body, err := c.answer(frameRoster)
+	if err != nil {
+		return greeting{}, err
+	}
+	theirs, err := h.receiveRoster(body)
+	if err != nil {
+		return greeting{}, err
+	}
+	return h.acceptDirectory(answer, theirs)
+}
+
+// lacksRoster reports whether this node's roster has changed since the session's last exchange.
+func (s *session) lacksRoster() bool { return s.shared.Load() != s.host.roster.current.Load() }
+
+// shareRoster returns when the peer has stored this node's roster. Concurrent calls share an exchange.
+func (s *session) shareRoster(ctx context.Context) error {
+	if !s.lacksRoster() {
+		return nil
+	}
+	select {
+	case s.sharing <- struct{}{}:
+		defer func() { <-s.sharing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if !s.lacksRoster() {
+		return nil
+	}
+	_, err := s.exchangeRosters(ctx)
+	return err
+}
+
+// exchangeRosters returns the peer's roster, or nil if its release has none. It ends the session if
+// this node's roster shows either directory as replaced.
+func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err error) {
+	h, control := s.host, s.conns[classControl]
+	own := h.roster.current.Load()
+	if err := h.checkDirectories(&s.greeting); err != nil {
+		control.close()
+		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	if s.acceptsRoster {
+		body, err := control.request(ctx, frameRoster, wire.Append(nil, own), nil)
+		if err != nil {
+			return nil, err
+		}
+		defer h.pool.Put(body)
+		if theirs, err = h.receiveRoster(body); err != nil {
+			return nil, err
+		}
+	}
+	s.shared.Store(own)
+	return theirs, nil
+}
+
+// greetRoster is the listener's side of the first exchange on a connection. A replaced caller gets
+// the roster too, because that tells it to end.
+func (in *inbound) greetRoster() error {
+	h := in.host
+	f, err := readFrame(in.nc, &h.pool, maxRosterLen)
+	if err != nil {
+		return fmt.Errorf("read roster: %w", err)
+	}
+	if f.typ != frameRoster {
+		return fmt.Errorf("%w: want a roster, got type %#x", errFrame, f.typ)
+	}
+	theirs, err := decodeRoster(f.body)
+	if err != nil {
+		return err
+	}
+	// A copy of the cluster has its own history, so its roster must not be merged.
+	if err = h.checkSingle(in.caller.hello); err == nil {
+		err = h.mergeRoster(theirs.joined)
+	}
+	var refusal error
+	if in.caller, refusal = h.acceptDirectory(in.caller.hello, theirs); refusal != nil {
+		in.respond(f, h.encodedRoster(), nil)
+		return cmp.Or(err, refusal)
+	}
+	in.respond(f, h.encodedRoster(), err)
+	return err
+}
+
+// roster answers a later exchange.
+func (in *inbound) roster(f frame) {
+	_, err := in.host.receiveRoster(f.body)
+	in.respond(f, in.host.encodedRoster(), err)
+}

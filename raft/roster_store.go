@@ -1,0 +1,157 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"go.etcd.io/bbolt"
+
+	"balsa/internal/wire"
+)
+
+// ErrReplaced means that a node has joined the cluster with another data directory. The cluster
+// refuses the earlier directory for good.
+var ErrReplaced = errors.New("its data directory was replaced by another")
+
+// The roster is in the term store. It has its own bucket, which earlier releases ignore.
+var (
+	rosterBucket = []byte("directory")
+	rosterKey    = []byte("roster")
+)
+
+// rosterStore holds this node's roster. A change is durable before it is visible.
+type rosterStore struct {
+	self     func() clusterNode
+	stable   *stableDB
+	current  atomic.Pointer[roster]
+	writing  chan struct{} // holds a token during a change
+	admitted chan struct{} // closed when the directory is a member
+	replaced chan struct{} // closed when another directory has replaced this one
+}
+
+// openRosterStore reads the roster. A directory without one gets an id, which is stored with the
+// first change.
+func openRosterStore(self func() clusterNode, stable *stableDB) (*rosterStore, error) {
+	id, err := newIncarnation()
+	if err != nil {
+		return nil, err
+	}
+	r := &roster{id: directoryID(id), state: directoryUnopened}
+	err = stable.db.View(func(tx *bbolt.Tx) error {
+		if b := tx.Bucket(rosterBucket); b != nil {
+			return wire.Decode(b.Get(rosterKey), r)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read the roster from the term store: %w", err)
+	}
+	s := &rosterStore{
+		self: self, stable: stable,
+		writing: make(chan struct{}, 1), admitted: make(chan struct{}), replaced: make(chan struct{}),
+	}
+	s.publish(r)
+	return s, s.checkSelf()
+}
+
+// checkSelf returns ErrReplaced if this node's directory was replaced.
+func (s *rosterStore) checkSelf() error {
+	r := s.current.Load()
+	return r.check(s.self(), r)
+}
+
+// change stores the result of f, which must be pure.
+func (s *rosterStore) change(f func(*roster) *roster) error {
+	if r := s.current.Load(); f(r) == r {
+		return nil // without waiting for a disk that may hang
+	}
+	s.writing <- struct{}{}
+	defer func() { <-s.writing }()
+	before := s.current.Load()
+	next := f(before)
+	if next == before {
+		return nil
+	}
+	encoded := wire.Append(nil, next)
+	if len(encoded) > maxRosterLen {
+		return fmt.Errorf("the roster has no room for %d node ids: reuse that of a removed node", len(next.joined))
+	}
+	err := s.stable.change(func(groups *bbolt.Bucket) error {
+		b, err := groups.Tx().CreateBucketIfNotExists(rosterBucket)
+		if err != nil {
+			return err
+		}
+		return b.Put(rosterKey, encoded)
+	})
+	if err != nil {
+		return fmt.Errorf("write the roster to the term store: %w", err)
+	}
+	s.publish(next)
+	return nil
+}
+
+// publish makes a roster visible. Calls must not overlap.
+func (s *rosterStore) publish(r *roster) {
+	s.current.Store(r)
+	if r.state != directoryMember {
+		return
+	}
+	event := s.admitted
+	if s.checkSelf() != nil {
+		event = s.replaced
+	}
+	select {
+	case <-event:
+	default:
+		close(event)
+	}
+}
+
+// advance raises the state of this node's directory. It returns ErrReplaced if the roster has another
+// directory for this node.
+func (s *rosterStore) advance(state directoryState) error {
+	if err := s.change(func(r *roster) *roster { return r.withState(state) }); err != nil {
+		return err
+	}
+	return s.checkSelf()
+}
+
+// admit makes this node's directory a member, because the metadata group has admitted it at index.
+// The leader has made the directory's entry already, unless its release has no roster.
+func (s *rosterStore) admit(index uint64) error {
+	self := s.self()
+	err := s.change(func(r *roster) *roster {
+		if e := r.joined[self]; r.state != directoryMember && e.id != r.id && e.index < index {
+			r = r.withEntries(rosterEntries{self: {index: index, id: r.id}})
+		}
+		return r.withState(directoryMember)
+	})
+	if err != nil {
+		return err
+	}
+	return s.checkSelf()
+}
+
+// mergeRoster adds entries to this node's roster, durably.
+func (h *Host) mergeRoster(entries rosterEntries) error {
+	before := h.roster.current.Load()
+	if err := h.roster.change(func(r *roster) *roster { return r.withEntries(entries) }); err != nil {
+		return err
+	}
+	for n, e := range h.roster.current.Load().joined {
+		if p := h.peer(n.node); p != nil && e.id != before.joined[n].id {
+			p.duplicates.clear() // the new directory's process may have been taken for a copy
+		}
+	}
+	return nil
+}
+
+// Admitted returns a channel that is closed when the data directory is a member of its cluster: it is
+// a founder, or the metadata group has admitted it. A joining node must found no group before that.
+func (h *Host) Admitted() <-chan struct{} { return h.roster.admitted }
+
+// Replaced returns a channel that is closed when the host learns that another data directory has
+// replaced its own. It then refuses all peers, and the caller should close it. NewHost returns
+// ErrReplaced for that directory from then on.
+func (h *Host) Replaced() <-chan struct{} { return h.roster.replaced }

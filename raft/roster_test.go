@@ -1,0 +1,330 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"balsa/internal/wire"
+	"balsa/log/vfs"
+)
+
+// rosterCluster is a cluster in a bubble whose nodes also have a metadata group.
+type rosterCluster struct {
+	*testCluster
+	metadata map[*testNode]*Metadata // of the running nodes
+}
+
+func withRosterCluster(t *testing.T, size int, test func(*testing.T, *rosterCluster)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := newStoppedBubbleCluster(t, size, everyAppend, quick)
+		c := &rosterCluster{nodes, map[*testNode]*Metadata{}}
+		defer c.down(c.nodes...)
+		c.up(c.nodes...)
+		c.controller()
+		test(t, c)
+	})
+}
+
+// up starts nodes. They are cut off until their replicas are open.
+func (c *rosterCluster) up(nodes ...*testNode) {
+	for _, n := range nodes {
+		c.pipes.isolate(n.id, true)
+		n.startHost()
+		c.open(n, c.voters())
+		c.pipes.isolate(n.id, false)
+	}
+}
+
+func (c *rosterCluster) open(n *testNode, founders []NodeID) {
+	m, err := n.host.OpenMetadata(n.dir, founders, &recorder{})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.metadata[n] = m
+	m.CampaignIfLeaderless()
+	n.open()
+}
+
+func (c *rosterCluster) down(nodes ...*testNode) {
+	for _, n := range nodes {
+		if m := c.metadata[n]; m != nil {
+			if err := m.Close(); err != nil {
+				c.t.Error(err)
+			}
+		}
+		delete(c.metadata, n)
+		n.stop()
+	}
+}
+
+func (c *rosterCluster) controller() (leader *Metadata) {
+	eventually(c.t, "the metadata has a leader", func() bool {
+		for _, leader = range c.metadata {
+			if leader.Leadership().Ready {
+				return true
+			}
+		}
+		return false
+	})
+	return leader
+}
+
+// testDisk is the data of a node.
+type testDisk struct {
+	fs  vfs.FS
+	dir string
+}
+
+// swap stops a node and gives it another disk. It returns the one that the node had.
+func (c *rosterCluster) swap(n *testNode, d testDisk) (before testDisk) {
+	c.down(n)
+	before, n.fs, n.dir = testDisk{n.fs, n.dir}, d.fs, d.dir
+	return before
+}
+
+// join restarts a node as a joiner on an empty disk, and returns the old disk.
+func (c *rosterCluster) join(n *testNode) testDisk {
+	old := c.swap(n, testDisk{vfs.NewMem(), c.t.TempDir()})
+	n.startHost()
+	if err := n.host.Leave(c.id); err != nil {
+		c.t.Fatal(err)
+	}
+	c.open(n, nil)
+	return old
+}
+
+// reconcile lets a leader take one step towards the founders' membership.
+func (c *rosterCluster) reconcile(leader *Group) Reconciled {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
+	defer cancel()
+	r, _ := leader.Reconcile(ctx, Target{Voters: c.voters()}) // the callers try again
+	return r
+}
+
+// replace is join, and returns when the node votes in both groups.
+func (c *rosterCluster) replace(n *testNode) testDisk {
+	old := c.join(n)
+	eventually(c.t, "the new directory votes", func() bool {
+		m, g := c.metadata[n], n.group
+		done := !m.Joining() && !g.Joining()
+		c.reconcile(c.controller().Group)
+		c.reconcile(c.leader().group)
+		return done && m.Votes() && g.Votes()
+	})
+	return old
+}
+
+func isReplaced(n *testNode) bool {
+	select {
+	case <-n.host.Replaced():
+		return true
+	default:
+		return false
+	}
+}
+
+func TestReplacedDirectoryMakesNoMajority(t *testing.T) {
+	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+		behind, other, n := c.nodes[0], c.nodes[1], c.nodes[2]
+		want := c.write("a", 3)
+		founder, joiner := c.replace(n), c.replace(n)
+		c.same(want)
+		c.down(behind)
+		want = append(want, c.write("b", 3)...)
+		c.down(other)
+		for _, old := range []testDisk{founder, joiner} {
+			current := c.swap(n, old)
+			c.up(behind, n)
+			time.Sleep(10 * quick.Election)
+			if behind.group.leads() || n.group.leads() || !isReplaced(n) {
+				t.Fatalf("leader: %d; the old machine knows: %t", behind.group.Leadership().Leader, isReplaced(n))
+			}
+			c.down(behind)
+			c.swap(n, current)
+			if _, err := NewHost(HostConfig{Node: n.id, Dir: old.dir}); !errors.Is(err, ErrReplaced) {
+				t.Fatalf("the next start of the old machine: %v", err)
+			}
+		}
+		c.up(behind, n)
+		c.same(want)
+	})
+}
+
+func TestNodeThatMissedAReplacementLearnsOfItFromAnyPeer(t *testing.T) {
+	withRosterCluster(t, 5, func(t *testing.T, c *rosterCluster) {
+		absent, witness, n := c.nodes[0], c.nodes[1], c.nodes[2]
+		c.same(c.write("a", 3))
+		c.down(absent)
+		old := c.replace(n)
+		c.down(c.nodes...)
+		c.swap(n, old)
+		c.up(absent, n)
+		eventually(t, "the two connect", func() bool { return absent.host.Alive(n.id) && n.host.Alive(absent.id) })
+		c.up(witness)
+		time.Sleep(10 * quick.Election)
+		for _, m := range []*testNode{absent, witness, n} {
+			if m.group.leads() || c.metadata[m].leads() {
+				t.Errorf("node %d was elected with the vote of the replaced directory", m.id)
+			}
+		}
+		if absent.host.Alive(n.id) || n.host.Alive(absent.id) || !isReplaced(n) {
+			t.Error("the replaced directory keeps a link, or does not know")
+		}
+	})
+}
+
+// Without a majority, the old disk may be the only way to get one.
+func TestOnlyTheMetadataGroupReplacesADirectory(t *testing.T) {
+	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+		n, want := c.nodes[2], c.write("a", 3)
+		old := c.join(n)
+		eventually(t, "the partition waits for the metadata group", func() bool {
+			return strings.Contains(c.reconcile(c.leader().group).Waiting, errDirectoryJoins.Error())
+		})
+		select {
+		case <-n.host.Admitted():
+			t.Error("the new directory counts as admitted")
+		default:
+		}
+		c.swap(n, old)
+		c.up(n)
+		c.drive(1, 2, 3)
+		c.down(c.nodes[0])
+		c.same(append(want, c.write("b", 3)...))
+	})
+}
+
+func TestEntriesWaitUntilTheRosterIsStored(t *testing.T) {
+	withRosterCluster(t, 2, func(t *testing.T, c *rosterCluster) {
+		c.same(c.write("a", 1))
+		time.Sleep(time.Second)
+		synctest.Wait()
+		leader, follower := c.leader(), c.follower()
+		store := follower.host.stable
+		store.mu.Lock()
+		store.update = func(f func(*bbolt.Tx) error) error {
+			time.Sleep(3 * quick.Lease)
+			return store.db.Update(f)
+		}
+		store.mu.Unlock()
+		news := rosterEntry{index: 5, id: 6}
+		if err := leader.host.mergeRoster(rosterEntries{{node: 7}: news}); err != nil {
+			t.Fatal(err)
+		}
+		if err := proposeWithin(leader.group, time.Minute); err != nil {
+			t.Fatalf("the slow fsync has cost the leadership: %v", err)
+		}
+		if follower.host.roster.current.Load().joined[clusterNode{node: 7}] != news {
+			t.Error("the follower has acknowledged an entry before it stored the roster")
+		}
+	})
+}
+
+func TestEarlierReleaseCannotSpeakForAReplacedNode(t *testing.T) {
+	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+		c.replace(c.nodes[2])
+		c.down(c.nodes[1:]...)
+		time.Sleep(time.Second)
+		greet := func(from NodeID) error {
+			_, err := newConn(c.dialSilently(t), &buffers{}).greet(hello{from: from, to: 1, incarnation: 77})
+			return err
+		}
+		if err := greet(2); err != nil {
+			t.Errorf("a founder: %v", err)
+		}
+		if err := greet(3); err == nil || !strings.Contains(err.Error(), "its machine was replaced") {
+			t.Errorf("the replaced node: %v", err)
+		}
+	})
+}
+
+// A copy of the cluster may have replaced nodes that are alive in the original.
+func TestRosterOfACopyIsIgnored(t *testing.T) {
+	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+		time.Sleep(time.Second)
+		link := newConn(c.dialSilently(t), &buffers{})
+		if _, err := link.greet(hello{from: 2, to: 1, incarnation: 77, offersRoster: true}); err != nil {
+			t.Fatal(err)
+		}
+		copied := c.nodes[1].host.roster.current.Load().withEntries(rosterEntries{{node: 1}: {index: 5, id: 6}})
+		if err := link.write(frameRoster, 0, wire.Append(nil, copied), nil); err != nil {
+			t.Fatal(err)
+		}
+		_, err := link.answer(frameRoster)
+		if err == nil || !strings.Contains(err.Error(), "another process") || isReplaced(c.nodes[0]) {
+			t.Errorf("answer: %v; node 1 counts as replaced: %t", err, isReplaced(c.nodes[0]))
+		}
+	})
+}
+
+func openTestRoster(t *testing.T) *rosterStore {
+	t.Helper()
+	stable, err := openStableDB(t.TempDir() + "/" + StableFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = stable.Close() })
+	s, err := openRosterStore(func() clusterNode { return clusterNode{node: 1} }, stable)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestAdmissionByALeaderWithoutARoster(t *testing.T) {
+	for index, want := range map[uint64]error{4: ErrReplaced, 5: ErrReplaced, 6: nil} {
+		h := &Host{roster: openTestRoster(t)}
+		if err := h.mergeRoster(rosterEntries{{node: 1}: {index: 5, id: 2}}); err != nil {
+			t.Fatal(err)
+		}
+		if err := h.roster.admit(index); !errors.Is(err, want) {
+			t.Errorf("admitted at %d, and another directory at 5: %v, want %v", index, err, want)
+		}
+		if err := h.roster.admit(9); !errors.Is(err, want) {
+			t.Errorf("admitted again after %d: %v, want %v", index, err, want)
+		}
+	}
+}
+
+func TestRosterThatIsNotStoredIsNotUsed(t *testing.T) {
+	h := &Host{roster: openTestRoster(t)}
+	h.roster.stable.update = func(func(*bbolt.Tx) error) error { return vfs.ErrNoSpace }
+	err := h.mergeRoster(rosterEntries{{node: 2}: {index: 1, id: 1}})
+	if joined := h.roster.current.Load().joined; !errors.Is(err, vfs.ErrNoSpace) || len(joined) > 0 {
+		t.Errorf("got %v, %v", joined, err)
+	}
+}
+
+func TestEntriesOfAnotherClusterReplaceNobody(t *testing.T) {
+	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+		foreign := rosterEntries{{"other", 1}: {index: 5, id: 6}, {"other", 2}: {index: 7, id: 8}}
+		if err := c.nodes[2].host.mergeRoster(foreign); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		c.down(c.nodes...)
+		c.up(c.nodes...)
+		c.same(c.write("a", 3))
+	})
+}
+
+func TestRosterHasALimit(t *testing.T) {
+	const most = (maxRosterLen - 12) / rosterEntryLen // 12 bytes precede the entries
+	h, entries := &Host{roster: openTestRoster(t)}, rosterEntries{}
+	for node := range NodeID(most) {
+		entries[clusterNode{node: node}] = rosterEntry{index: 1, id: 1}
+	}
+	if _, err := h.receiveRoster(wire.Append(nil, &roster{joined: entries})); err != nil {
+		t.Errorf("at the limit: %v", err)
+	}
+	if h.mergeRoster(rosterEntries{{node: most}: {index: 1, id: 1}}) == nil {
+		t.Error("an entry beyond the limit is accepted")
+	}
+}
