@@ -83,10 +83,15 @@ func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
 	case plan.LoseDisk:
 		release := n.hold()
 		n.end(n.process(), true)
+		if w.plan.Has(plan.OldMachine) {
+			w.keepOldMachine(n)
+		}
 		n.disk.Wipe()
 		n.boots.Add(1)
 		n.joins.Store(true)
 		return then(true, release)
+	case plan.OldMachine:
+		return w.bootOldMachine(n)
 	case plan.Damage:
 		topic, release := w.topic(s.Topic), n.hold()
 		n.end(n.process(), false)

@@ -35,6 +35,8 @@ type node struct {
 	joins   atomic.Bool  // it is started with --join
 	boots   atomic.Int32 // of the machine, after the first
 	serving atomic.Pointer[broker]
+
+	replaced atomic.Pointer[node] // the machine before the last lost disk; may be nil
 }
 
 // broker is a process of a node.

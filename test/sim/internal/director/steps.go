@@ -90,6 +90,10 @@ func (d *Director) targets(s plan.Step, actor int32, random *rand.Rand) []int32 
 		return []int32{actor}
 	case s.Target == plan.LastReplica && len(replicas) > 0:
 		return []int32{slices.Max(replicas)}
+	case s.Target == plan.FirstReplica && len(replicas) > 0:
+		return []int32{slices.Min(replicas)}
+	case s.Target == plan.SecondReplica && len(replicas) > 1:
+		return slices.Sorted(slices.Values(replicas))[1:2]
 	case s.Target == plan.Follower && len(replicas) > 1:
 		among = replicas[1:]
 	case s.Target != plan.AnyNode && len(replicas) > 0:

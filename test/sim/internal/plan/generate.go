@@ -62,6 +62,7 @@ func newGenerator(seed uint64) *generator {
 	g.rules()
 	g.space()
 	g.conflictingTails()
+	g.returningMachine()
 	return g
 }
 

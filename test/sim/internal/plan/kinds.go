@@ -81,6 +81,9 @@ const (
 // request. Step.Value is the longest wait. Only a story has it, so it is not among the Faults.
 const StallAppends StepKind = "stalled appends"
 
+// OldMachine runs a node's disk from before LoseDisk in place of the new one. Only a story has it.
+const OldMachine StepKind = "replaced machine in place"
+
 // The faults of the archive's store, as some nodes see it. A comment names the meaning of
 // Step.Value.
 const (
@@ -145,7 +148,7 @@ func Operations() []StepKind {
 
 // IsFault reports whether k is a fault.
 func (k StepKind) IsFault() bool {
-	return slices.Contains(Faults(), k) || k.IsStall() || k.IsStoreFault()
+	return slices.Contains(Faults(), k) || k == OldMachine || k.IsStall() || k.IsStoreFault()
 }
 
 // IsStoreFault reports whether k is a fault of the store.
@@ -170,6 +173,9 @@ const (
 	AllNodes    Target = "all nodes"
 	Actor       Target = "that node" // the node that reaches Step.When
 	Client      Target = "a client"
+
+	FirstReplica  Target = "the first replica" // the one with the lowest id
+	SecondReplica Target = "the second replica"
 )
 
 // Moment is a state of a node in which a fault does the most harm.

@@ -133,3 +133,22 @@ func (g *generator) conflictingTails() {
 		g.add(Step{At: end, Kind: StallAppends, Target: AllNodes, For: down, Value: int64(300 * time.Millisecond)})
 	}
 }
+
+// returningMachine replaces a node, in one of five plans whose faults lose no data. Later one replica
+// misses some entries. Then another fails, and the replaced machine returns: with the replica that lags it
+// would be a majority. The story has random numbers of its own.
+func (g *generator) returningMachine() {
+	g.Rand = rand.New(rand.NewPCG(g.Seed, 9)) //nolint:gosec // must be repeatable
+	if g.Calm() || g.lossesOfData() > 0 || g.IntN(5) != 0 {
+		return
+	}
+	const away, down = 3 * time.Second, 5 * time.Second
+	first, back := len(g.Steps), g.between(10*time.Second, duration-down)
+	g.add(Step{At: g.between(0, 2*time.Second), Kind: LoseDisk, Target: LastReplica, For: time.Second})
+	g.add(Step{At: back - away, Kind: pick(g.Rand, Kill, Isolate), Target: FirstReplica, For: away})
+	g.add(Step{At: back - 2*time.Millisecond, Kind: OldMachine, Target: LastReplica, For: down})
+	g.add(Step{At: back - time.Millisecond, Kind: Kill, Target: SecondReplica, For: down})
+	for i := first; i < len(g.Steps); i++ {
+		g.Steps[i].Seed = g.Steps[first].Seed // the same partition
+	}
+}

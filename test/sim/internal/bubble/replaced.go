@@ -1,0 +1,45 @@
+package bubble
+
+import (
+	"errors"
+	"fmt"
+
+	"balsa/raft"
+	"balsa/test/internal/check"
+	"balsa/test/sim/internal/disk"
+)
+
+// keepOldMachine saves a node's machine before its disk is replaced. No process may use the disk.
+func (w *World) keepOldMachine(n *node) {
+	old, config := w.newNode(n.id), n.disk.Config
+	config.Dir += fmt.Sprint("-old", n.boots.Load())
+	old.name, old.disk, old.machine.ended = fmt.Sprint("old", n.id), disk.New(config), old.endedAsReplaced
+	old.joins.Store(n.joins.Load())
+	w.must(n.disk.CopyTo(old.disk))
+	n.replaced.Store(old)
+}
+
+// bootOldMachine kills a node, and starts the machine that it has replaced at the same address. It
+// does nothing before the node serves, because until then the old machine may rightly go on.
+func (w *World) bootOldMachine(n *node) healer {
+	old, b := n.replaced.Load(), n.serving.Load()
+	if old == nil || b == nil || !b.ready() {
+		return then(false)
+	}
+	release := n.hold()
+	n.end(n.process(), false)
+	old.start()
+	return then(true, func() { old.end(old.process(), false) }, release)
+}
+
+// endedAsReplaced handles the end of an old machine's broker, which does not start again.
+func (n *node) endedAsReplaced(in *instance) bool {
+	if b := n.serving.Load(); b != nil && b.instance == in {
+		n.world.Note("%s has ended: %v", in.name, b.err)
+		if !errors.Is(b.err, raft.ErrReplaced) {
+			n.world.Violate(check.Crash, "%s has ended without saying that it was replaced: %v", in.name, b.err)
+		}
+		n.end(in, false)
+	}
+	return false
+}
