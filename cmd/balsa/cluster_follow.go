@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	followInterval = 250 * time.Millisecond
 	// followSilence is the longest time without a line of progress, even if nothing changed.
 	followSilence = 10 * time.Second
+	// blockedInterval is how often the command looks for moves that need a node which is down.
+	blockedInterval = 3 * time.Second
 	// followTimeout is how long the command retries while no broker answers. It is longer than the
 	// election of a leader.
 	followTimeout = time.Minute
@@ -32,7 +35,7 @@ func (m *mover) follow(ctx context.Context, started time.Time) error {
 	for _, move := range m.report.Moves {
 		left[move.name()] = move.Bytes
 	}
-	var said moveProgress
+	said := moveProgress{checked: started}
 	answered := time.Now()
 	for len(left) > 0 {
 		moving, err := m.listed(ctx)
@@ -49,6 +52,7 @@ func (m *mover) follow(ctx context.Context, started time.Time) error {
 					delete(left, key)
 				}
 			}
+			m.tellBlocked(ctx, &said, left, moving)
 		}
 		m.tell(&said, left, started)
 		if len(left) == 0 {
@@ -70,6 +74,42 @@ func (m *mover) listed(ctx context.Context) (operator.Moves, error) {
 type moveProgress struct {
 	left int // partitions that had not moved
 	at   time.Time
+
+	down    []int32   // nodes that the moves waited for
+	checked time.Time // when tellBlocked last looked for those
+}
+
+// tellBlocked names the nodes that are down and keep the remaining partitions from moving, whenever
+// these nodes change. It removes other partitions from moving.
+func (m *mover) tellBlocked(
+	ctx context.Context, said *moveProgress, left map[operator.Partition]int64, moving operator.Moves,
+) {
+	if time.Since(said.checked) < blockedInterval {
+		return
+	}
+	said.checked = time.Now()
+	maps.DeleteFunc(moving, func(p operator.Partition, _ operator.Moving) bool {
+		_, followed := left[p]
+		return !followed
+	})
+	ctx, cancel := m.limited(ctx)
+	defer cancel()
+	blocked, err := m.cluster.Blocked(ctx, moving)
+	if err != nil || slices.Equal(blocked.Nodes, said.down) {
+		return // follow reports a cluster that does not answer
+	}
+	if said.down = blocked.Nodes; len(said.down) > 0 {
+		m.say("%s cannot move while node %s is down: start it, or cancel with `balsa topic reassign --cancel`",
+			firstOf(blocked.Partitions[0], len(blocked.Partitions)), cli.NodeList(said.down))
+	}
+}
+
+// firstOf names the first of n partitions, and counts the others.
+func firstOf(first operator.Partition, n int) string {
+	if n == 1 {
+		return first.String()
+	}
+	return fmt.Sprintf("%s and %s", first, human.Plural(int64(n-1), "other partition"))
 }
 
 // tell prints the progress if it has changed, at most once a second. Without a change it prints

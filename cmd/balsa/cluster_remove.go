@@ -49,6 +49,11 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return cli.Failf(fmt.Sprintf("run `balsa cluster drain %d` first", c.Node),
 				"node %d still has %s", c.Node, human.Plural(int64(n), "replica"))
 		}
+		if off := layout.MovingOff(c.Node); len(off) > 0 {
+			first := operator.Partition{Topic: off[0].Topic, Number: off[0].Number}
+			return cli.Failf(fmt.Sprintf("keep its data, and run `balsa cluster drain %d`, which waits", c.Node),
+				"node %d has not finished moving %s", c.Node, firstOf(first, len(off)))
+		}
 		result := removed{Node: c.Node, State: "planned", Alive: layout.Alive[c.Node]}
 		if !c.Plan {
 			if err := m.unregister(ctx, c.Node); err != nil {

@@ -22,6 +22,7 @@ type Layout struct {
 	InSync     map[Partition]int // size of the ISR
 
 	sizes map[Partition]int64
+	moves Moves
 }
 
 // Layout reads the layout from the brokers.
@@ -42,7 +43,7 @@ func (c *Cluster) Layout(ctx context.Context) (*Layout, error) {
 		return nil, err
 	}
 	dirs := c.allLogDirs(ctx, metadata, nil)
-	l := &Layout{Alive: map[int32]bool{}, InSync: map[Partition]int{}, sizes: largestReplicas(dirs)}
+	l := &Layout{Alive: map[int32]bool{}, InSync: map[Partition]int{}, sizes: largestReplicas(dirs), moves: moves}
 	for _, n := range nodes {
 		l.Alive[n.ID] = !n.Down()
 		l.Brokers = append(l.Brokers, PlanBroker{ID: n.ID, Rack: n.Rack, Closed: n.Down() || cordoned(dirs[n.ID])})
@@ -52,7 +53,7 @@ func (c *Cluster) Layout(ctx context.Context) (*Layout, error) {
 		for _, p := range t.Partitions {
 			name, replicas := Partition{t.Name, p.Partition}, p.Replicas
 			if move, ok := moves[name]; ok {
-				replicas = without(move.Replicas, move.Removing)
+				replicas = move.Target()
 			}
 			l.Partitions = append(l.Partitions, Assignment{Topic: t.Name, Number: p.Partition, Replicas: replicas})
 			l.InSync[name] = len(p.ISR)
@@ -155,10 +156,22 @@ func (l *Layout) Held(id int32) (n int) {
 	return n
 }
 
+// MovingOff returns the moves under way that take a replica off one of the nodes. Until such a move has
+// ended, that replica may be the only one with the records.
+func (l *Layout) MovingOff(nodes ...int32) (moves []Move) {
+	for _, name := range l.moves.Partitions() {
+		m := l.moves[name]
+		if slices.ContainsFunc(m.Removing, func(id int32) bool { return slices.Contains(nodes, id) }) {
+			moves = append(moves, Move{Topic: name.Topic, Number: name.Number, From: m.Former(), To: m.Target()})
+		}
+	}
+	return moves
+}
+
 // Known fails if one of the nodes is not registered and has no replicas.
 func (l *Layout) Known(nodes ...int32) error {
 	for _, id := range nodes {
-		if l.Broker(id) == nil && l.Held(id) == 0 {
+		if l.Broker(id) == nil && l.Held(id) == 0 && len(l.MovingOff(id)) == 0 {
 			var names []string
 			for _, b := range l.Brokers {
 				names = append(names, fmt.Sprint(b.ID))
@@ -169,8 +182,9 @@ func (l *Layout) Known(nodes ...int32) error {
 	return nil
 }
 
-// PlanDrain marks nodes as leaving, and returns the moves that empty them. It fails if the other
-// nodes cannot take all replicas. A drain then consists of Cordon for each node, and Move.
+// PlanDrain marks nodes as leaving, and returns the moves that empty them. These include the moves
+// of an earlier drain that have not ended. It fails if the other nodes cannot take all replicas.
+// A drain then consists of Cordon for each node, and Move.
 func (l *Layout) PlanDrain(nodes ...int32) ([]Move, error) {
 	for _, id := range nodes {
 		if b := l.Broker(id); b != nil {
@@ -179,7 +193,20 @@ func (l *Layout) PlanDrain(nodes ...int32) ([]Move, error) {
 			l.Brokers = append(l.Brokers, PlanBroker{ID: id, Leaving: true})
 		}
 	}
-	return planDrain(l.Brokers, l.Partitions)
+	moves, err := planDrain(l.Brokers, l.Partitions)
+	if err != nil {
+		return nil, err
+	}
+	planned := map[Partition]bool{}
+	for _, m := range moves {
+		planned[Partition{m.Topic, m.Number}] = true
+	}
+	for _, m := range l.MovingOff(nodes...) {
+		if !planned[Partition{m.Topic, m.Number}] {
+			moves = append(moves, m)
+		}
+	}
+	return moves, nil
 }
 
 // internalReplicas is the number of replicas that internal topics get as soon as there are enough

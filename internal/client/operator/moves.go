@@ -28,6 +28,9 @@ type Moving struct {
 // Former returns the replicas that the partition had before the move.
 func (m *Moving) Former() []int32 { return without(m.Replicas, m.Adding) }
 
+// Target returns the replicas that the partition will have after the move.
+func (m *Moving) Target() []int32 { return without(m.Replicas, m.Removing) }
+
 // Moves has the partitions that are being reassigned.
 type Moves map[Partition]Moving
 
