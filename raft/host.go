@@ -2,8 +2,6 @@ package raft
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -128,11 +126,9 @@ func NewHost(c HostConfig) (*Host, error) {
 	if h.roster, err = openRosterStore(self, stable); err != nil {
 		return nil, errors.Join(err, stable.Close())
 	}
-	var nonce [8]byte
-	if _, err := rand.Read(nonce[:]); err != nil {
+	if h.incarnation, err = newIncarnation(); err != nil {
 		return nil, errors.Join(err, stable.Close())
 	}
-	h.incarnation = binary.BigEndian.Uint64(nonce[:]) | 1
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.events.init(h)
 	h.services[preVoteService] = h.servePreVote

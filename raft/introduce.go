@@ -39,14 +39,19 @@ const maxFirstAnswer = 4 << 20
 
 // greet sends the first frame of a connection, and returns the hello of the other node.
 func (c *conn) greet(h hello) (hello, error) {
-	if err := c.write(frameHello, 0, wire.Append(nil, &h), nil); err != nil {
-		return hello{}, err
-	}
-	body, err := c.answer(frameHello)
+	body, err := c.roundTrip(frameHello, wire.Append(nil, &h))
 	if err != nil {
 		return hello{}, err
 	}
 	return decodeHello(body)
+}
+
+// roundTrip sends a frame of the greeting, and reads its response.
+func (c *conn) roundTrip(typ frameType, body []byte) ([]byte, error) {
+	if err := c.write(typ, 0, body, nil); err != nil {
+		return nil, err
+	}
+	return c.answer(typ)
 }
 
 // answer reads the next frame as the response to a request. It is for connections without

@@ -60,10 +60,7 @@ func (h *Host) greetRoster(c *conn, answer hello) (greeting, error) {
 	if !answer.acceptsRoster {
 		return h.acceptDirectory(answer, nil)
 	}
-	if err := c.write(frameRoster, 0, h.encodedRoster(), nil); err != nil {
-		return greeting{}, err
-	}
-	body, err := c.answer(frameRoster)
+	body, err := c.roundTrip(frameRoster, h.encodedRoster())
 	if err != nil {
 		return greeting{}, err
 	}
