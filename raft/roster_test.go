@@ -82,7 +82,7 @@ type testDisk struct {
 	dir string
 }
 
-// swap stops a node and gives it another disk. It returns the one that the node had.
+// swap stops a node and gives it another disk. It returns the previous disk.
 func (c *rosterCluster) swap(n *testNode, d testDisk) (before testDisk) {
 	c.down(n)
 	before, n.fs, n.dir = testDisk{n.fs, n.dir}, d.fs, d.dir

@@ -155,7 +155,7 @@ func (s *transcript) status() {
 	}
 }
 
-// deliver delivers the held messages one by one, then those that they have caused, and so on.
+// deliver delivers the held messages one by one, and then all messages that follow from them.
 func (s *transcript) deliver() {
 	for synctest.Wait(); ; {
 		s.mu.Lock()
