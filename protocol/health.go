@@ -39,6 +39,20 @@ type Health struct {
 	Limits *LimitHealth `json:"limits,omitempty"`
 	// Routing is nil if the broker knows no problem of exchanges or of AMQP clients.
 	Routing *RoutingHealth `json:"routing,omitempty"`
+	// TLS is nil if the broker has no certificates.
+	TLS *TLSHealth `json:"tls,omitempty"`
+}
+
+// TLSHealth has the certificates of a broker's listeners and of its peer port.
+type TLSHealth struct {
+	Certificates []Certificate `json:"certificates"`
+}
+
+// Certificate is a file with a certificate chain or with CAs.
+type Certificate struct {
+	File     string    `json:"file"`
+	NotAfter time.Time `json:"not_after"`
+	RenewBy  time.Time `json:"renew_by"` // from then on somebody should act
 }
 
 // RoutingHealth has the problems of AMQP. The lists cover the whole cluster, in sentences for people.

@@ -1,6 +1,9 @@
 package raft
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
 
 const (
 	// stallLimit is how long an append or fsync may take before the disk counts as stalled. A disk
@@ -18,10 +21,15 @@ type diskState struct {
 	appending moment // when the append under way began; not set when none is
 	syncing   moment // when the fsync under way beside replication began; not set when none is
 	refused   moment // when this replica, as the leader, last failed to append
+
+	withdrawn *atomic.Bool // see Host.Withdraw; may be nil
 }
 
-// stalled reports whether an append or fsync has been under way for longer than stallLimit.
-func (d *diskState) stalled() bool {
+// stalled reports whether the replica's disk hangs, or its node has withdrawn.
+func (d *diskState) stalled() bool { return d.hangs() || d.withdrawn != nil && d.withdrawn.Load() }
+
+// hangs reports whether an append or fsync has been under way for longer than stallLimit.
+func (d *diskState) hangs() bool {
 	return d.appending.longAgo(stallLimit) || d.syncing.longAgo(stallLimit)
 }
 

@@ -113,6 +113,9 @@ func (g *Group) ProposeBehind(epoch log.Epoch, end log.Offset, kind batch.Kind, 
 //
 // Then the Proposal is done, see completer.
 func (g *Group) propose(payload, extensions []byte) *Proposal {
+	if g.host.withdrawn.Load() {
+		return failedProposal(ErrNotLeader)
+	}
 	if g.plog != nil && g.disk.refusedWithin(appendRetry) {
 		return failedProposal(fmt.Errorf("last append failed: %w", log.ErrFailed))
 	}
@@ -172,6 +175,9 @@ func (g *Group) TransferLeadership(ctx context.Context, to NodeID) error {
 	within, cancel := context.WithTimeout(g.trans.ctx, transferTimeout)
 	defer cancel()
 	err := g.await(within, g.raft.LeadershipTransferToServer(hraft.ServerID(to.server()), hraft.ServerAddress(to.server())))
+	if errors.Is(err, context.DeadlineExceeded) && g.raft.State() != hraft.Leader {
+		return nil // the election has begun, but this node's disk is slow to store its term
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		// The library would wait for the target forever. So this replica ends its leadership and
 		// campaigns for it again.

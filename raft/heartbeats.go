@@ -28,6 +28,7 @@ type heartbeats struct {
 	resumed    moment        // when the last long silence of this session ended
 	answered   moment        // when the latest answered frame of this session left
 	draining   atomic.Bool   // the peer reported that it is stopping
+	withdrawn  atomic.Bool   // it reported that, see Host.Withdraw; this outlasts the session
 	space      atomic.Uint32 // the Space that the peer reported, see setSpace
 }
 
@@ -201,6 +202,7 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 	status.Fields(d.Fields())
 	h.draining.Store(status.draining)
 	h.setSpace(status.space)
+	h.setWithdrawn(s, status.withdrawn)
 	now := time.Now()
 	for _, b := range due {
 		switch result := nextBeatResult(&d); {
@@ -241,7 +243,7 @@ func (in *inbound) heartbeats(f frame) {
 		var term uint64
 		beatFields(d.Fields(), &id, &term)
 		g := in.host.lookup(id)
-		if g == nil || checkTerm(term) != nil {
+		if g == nil || checkTerm(term) != nil || in.host.withdrawn.Load() {
 			continue
 		}
 		a := &answers[i]

@@ -69,6 +69,7 @@ type Host struct {
 	lowPeers     atomic.Int32 // number of peers that reported less than SpaceAmple
 	incarnation  uint64
 	draining     atomic.Bool
+	withdrawn    atomic.Bool
 	cutTime      atomic.Int64 // see PlanCut, in ns since 1970; 0: none
 	stable       *stableDB
 	roster       *rosterStore

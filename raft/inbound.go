@@ -178,6 +178,9 @@ func (in *inbound) deliver(ctx context.Context, id GroupID, rpc hraft.RPC) (any,
 
 // deliver passes a request to the library and waits for the answer.
 func (g *Group) deliver(rpc hraft.RPC) (any, error) {
+	if g.host.withdrawn.Load() {
+		return nil, errStalled
+	}
 	joins := g.Joining() // read first: the replica may finish joining after it has answered
 	if isElection(rpc.Command) && joins {
 		return nil, errJoining // votingGuard would refuse as well, but the library would raise the term first

@@ -2,7 +2,8 @@ package raft
 
 import "time"
 
-// Alive reports whether node answered recently, see Timing.Heartbeat. This node is always alive.
+// Alive reports whether node answered recently, see Timing.Heartbeat, and has not withdrawn. This node
+// is always alive.
 func (h *Host) Alive(node NodeID) bool {
 	if node == h.node {
 		return true
@@ -31,7 +32,7 @@ func (h *heartbeats) noteSign() {
 }
 
 func (h *heartbeats) hasRecentSign() bool {
-	return h.lastSign.isSet() && !h.lastSign.longAgo(h.peer.host.timing.silence())
+	return h.lastSign.isSet() && !h.lastSign.longAgo(h.peer.host.timing.silence()) && !h.withdrawn.Load()
 }
 
 // alive implements Host.Alive. The response that ends a long silence may have waited unread while

@@ -84,6 +84,7 @@ func (h *Host) newGroup(id GroupID, machine StateMachine) *Group {
 		inflight: semaphore.NewWeighted(inflightBytes), stopped: make(chan struct{}),
 	}
 	g.proposals.release, g.proposals.times = g.inflight.Release, &h.commits
+	g.disk.withdrawn = &h.withdrawn
 	g.leadership.Store(&Leadership{Leader: NoNode})
 	return g
 }

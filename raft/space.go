@@ -109,19 +109,30 @@ func (h *heartbeats) setSpace(s Space) {
 
 // nodeStatus is what a node reports about itself with its answers to heartbeats.
 type nodeStatus struct {
-	draining bool
-	space    Space
+	draining, withdrawn bool
+	space               Space
 }
 
-func (h *Host) status() nodeStatus { return nodeStatus{draining: h.draining.Load(), space: h.space()} }
+func (h *Host) status() nodeStatus {
+	if h.withdrawn.Load() { // without h.space, which may touch the disk
+		return nodeStatus{draining: true, withdrawn: true}
+	}
+	return nodeStatus{draining: h.draining.Load(), space: h.space()}
+}
 
-// Fields implements wire.Message: one byte. The lowest bit is draining, the others are the space.
+// Fields implements wire.Message: one byte. The lowest bit is draining, the highest is withdrawn, and
+// the others are the space. Earlier releases read a withdrawn node as one without space.
 func (s *nodeStatus) Fields(f *wire.Fields) {
+	const draining, withdrawn = 0x01, 0x80
 	v := byte(s.space) << 1
 	if s.draining {
-		v |= 1
+		v |= draining
+	}
+	if s.withdrawn {
+		v |= withdrawn
 	}
 	if wire.Byte(f, &v); f.Reading() {
-		s.draining, s.space = v&1 != 0, min(Space(v>>1), SpaceCritical)
+		s.draining, s.withdrawn = v&draining != 0, v&withdrawn != 0
+		s.space = min(Space((v&^withdrawn)>>1), SpaceCritical)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"balsa/internal/rules/nodestate"
 	"balsa/raft"
 	"balsa/server/admin"
 	"balsa/server/config"
@@ -76,7 +77,16 @@ func (s *Server) AdminAddr() string { return s.frontEnds.admin.Addr() }
 
 // checks returns the state of this node for probes.
 func (s *Server) checks() []admin.Check {
+	if disk := s.diskCondition(); disk.Broken() { // the other checks would only show its effects
+		reason := "it " + disk.Predicate() + ": " + disk.Remedy()
+		return []admin.Check{{Name: "disk", Status: admin.Failed, Reason: reason}}
+	}
 	return []admin.Check{s.checkServing(), s.checkMetadata(), s.checkPartitions(), s.checkReplicas(), s.checkDisk()}
+}
+
+// servesClients reports whether none of the checks fails.
+func (s *Server) servesClients() bool {
+	return !s.diskCondition().Broken() && s.checkServing().Status == admin.OK && s.checkMetadata().Status == admin.OK
 }
 
 func (s *Server) checkServing() admin.Check {
@@ -85,7 +95,7 @@ func (s *Server) checkServing() admin.Check {
 	case s.stage.stopping.Load():
 		c.Status, c.Reason = admin.Failed, "the node is stopping"
 	case !s.isReady():
-		c.Status, c.Reason = admin.Failed, "the node is starting: it opens its logs, or waits for a majority of the nodes"
+		c.Status, c.Reason = admin.Failed, s.unavailable()
 	}
 	return c
 }
@@ -133,11 +143,13 @@ func (s *Server) checkReplicas() admin.Check {
 
 func (s *Server) checkDisk() admin.Check {
 	_, usable, err := s.storage.disk.ForClients()
-	switch {
+	switch disk := s.diskCondition(); {
 	case err != nil:
 		return admin.Check{Name: "disk", Status: admin.Warning, Reason: fmt.Sprintf("cannot read the free space: %v", err)}
 	case usable == 0:
 		return admin.Check{Name: "disk", Status: admin.Warning, Reason: "full: producers are refused until space is free"}
+	case disk != nodestate.Healthy:
+		return admin.Check{Name: "disk", Status: admin.Warning, Reason: "it " + disk.Predicate()}
 	}
 	return admin.Check{Name: "disk", Reason: humanize.IBytes(uint64(usable)) + " free for clients"}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/client/operator"
+	"balsa/internal/rules/nodestate"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -37,9 +38,10 @@ func (s *Server) outageView() *outageView {
 func (s *Server) lookForOutage() (operator.Outage, map[string]int) {
 	o := operator.Outage{
 		Node: int32(s.node), Isolated: s.leaders.Contact.Isolated(), NoController: s.Controller() == raft.NoNode,
-		DiskFull: s.storage.disk.WasFull(),
+		DiskFull: s.storage.disk.WasFull(), States: map[int32]nodestate.State{},
 	}
 	for _, broker := range s.Image().SortedBrokers() {
+		o.States[int32(broker.ID)] = s.leaders.State(broker.ID).Public()
 		if !s.leaders.Alive(broker.ID) {
 			o.Down = append(o.Down, int32(broker.ID))
 		}

@@ -12,6 +12,7 @@ import (
 	"balsa/server/internal/resources"
 	"balsa/server/network"
 	"balsa/server/sqs"
+	"balsa/server/tlsfiles"
 )
 
 // frontEnds are the ways into the broker.
@@ -27,6 +28,17 @@ type frontEnds struct {
 
 	amqp         *amqpserver.Server
 	amqpListener *clientListener // nil without config.AMQPListen
+
+	certificates map[tlsfiles.Files]*tlsfiles.Store // listeners with the same files share them
+
+	failed chan error // has the error of the first socket that could accept no more
+}
+
+func (f *frontEnds) fail(err error) {
+	select {
+	case f.failed <- err:
+	default:
+	}
 }
 
 // allListeners returns the listeners for clients of Kafka and AMQP.
@@ -80,6 +92,9 @@ func (s *Server) openKafka() error {
 		ShareSessions: s.config.MaxShareSessions,
 		RackAware:     s.config.ReplicaSelector == config.RackAwareReplicaSelector,
 		Isolation:     s.leaders.Contact,
+		Starting:      s.stage.refusing.Load,
+		Unavailable:   s.unavailable,
+		NodeState:     s.leaders.State,
 		Tracer:        s.tracer,
 		Bounds:        s.bounds,
 

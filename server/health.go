@@ -46,6 +46,9 @@ func (s *Server) health() protocol.Health {
 	if reached := s.bounds.Reached(); reached != nil {
 		h.Limits = &protocol.LimitHealth{Reached: reached}
 	}
+	if all := s.certificates(); len(all) > 0 {
+		h.TLS = &protocol.TLSHealth{Certificates: all}
+	}
 	return dated(h, time.Now())
 }
 

@@ -30,7 +30,7 @@ func (s *Server) openListeners() error {
 	if err != nil {
 		return fmt.Errorf("tls-principal-mapping-rules: %w", err)
 	}
-	stores := map[tlsfiles.Files]*tlsfiles.Store{} // listeners with the same files share them
+	s.frontEnds.certificates = map[tlsfiles.Files]*tlsfiles.Store{}
 	for _, l := range s.config.ClientListeners() {
 		opened := &clientListener{Listener: l, security: network.Security{Listener: l.Name}}
 		if l.SASL() {
@@ -40,7 +40,7 @@ func (s *Server) openListeners() error {
 			opened.security.Principal = func(c *x509.Certificate) (acl.Principal, error) {
 				return s.principalOf(c, mapping, l.SASL())
 			}
-			if err := opened.openTLS(stores, s.logger); err != nil {
+			if err := opened.openTLS(s.frontEnds.certificates, s.logger); err != nil {
 				return fmt.Errorf("listener %s: %w", l.Name, err)
 			}
 		}
@@ -127,25 +127,31 @@ func (s *Server) closeListeners() error {
 	return errs
 }
 
-// serveClients accepts connections of all listeners. The channel gets an error if a socket can
-// accept no more.
-func (s *Server) serveClients() <-chan error {
-	sockets := 0
-	for _, l := range s.frontEnds.allListeners() {
-		sockets += len(l.sockets)
+// serveClients accepts connections of all listeners.
+func (s *Server) serveClients() {
+	if accepts := s.stage.refusing.Swap(false); !accepts {
+		s.serveKafka()
 	}
-	failed := make(chan error, sockets+2) // at most two for clients of SQS, see listen
-	for _, l := range s.frontEnds.allListeners() {
-		for _, socket := range l.sockets {
-			go func() {
-				if err := s.frontEnds.kafka.ServeSecure(socket, l.security); err != nil {
-					failed <- fmt.Errorf("serve clients: %w", err)
-				}
-			}()
-		}
+	if l := s.frontEnds.amqpListener; l != nil {
+		s.accept(l)
 	}
-	s.frontEnds.sqs.Serve(func(err error) { failed <- fmt.Errorf("serve SQS clients: %w", err) })
-	return failed
+	s.frontEnds.sqs.Serve(func(err error) { s.frontEnds.fail(fmt.Errorf("serve SQS clients: %w", err)) })
+}
+
+func (s *Server) serveKafka() {
+	for _, l := range s.frontEnds.listeners {
+		s.accept(l)
+	}
+}
+
+func (s *Server) accept(l *clientListener) {
+	for _, socket := range l.sockets {
+		go func() {
+			if err := s.frontEnds.kafka.ServeSecure(socket, l.security); err != nil {
+				s.frontEnds.fail(fmt.Errorf("serve clients: %w", err))
+			}
+		}()
+	}
 }
 
 // endpoint returns the address of the listener that clients are told. If its port is 0, it has the

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"balsa/raft"
-	"balsa/server/admin"
 	"balsa/server/cluster"
 	"balsa/server/coordinator"
 	"balsa/server/metrics"
@@ -18,7 +17,7 @@ import (
 func (s *Server) metrics() http.Handler {
 	n := metrics.Node{
 		Version:      func() string { return s.Version },
-		Ready:        func() bool { return s.checkServing().Status == admin.OK && s.checkMetadata().Status == admin.OK },
+		Ready:        s.servesClients,
 		Connections:  s.connections,
 		Kafka:        s.frontEnds.requests.Traffic,
 		SQS:          s.sqsTraffic,
@@ -31,6 +30,9 @@ func (s *Server) metrics() http.Handler {
 		Lags:         s.lags,
 		Queues:       s.queueDepths,
 		Schedules:    s.scheduleCounts,
+		Certificates: s.certificates,
+
+		DiskCondition: s.diskCondition,
 	}
 	if s.config.AMQPListen != "" {
 		n.AMQP = s.amqpCounts

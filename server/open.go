@@ -52,6 +52,7 @@ func (s *Server) open() error {
 	if err := s.openMetadata(); err != nil {
 		return err
 	}
+	s.storage.health = s.newMonitor()
 	s.watchBrokers(leaders)
 	s.lastHour = s.newHistory()
 	if err := s.openKafka(); err != nil {
@@ -202,6 +203,7 @@ func (s *Server) watchBrokers(leaders *leadership.Table) {
 		Metadata:   s.metadata,
 		Controller: s.controller,
 		Replicas:   s.manager,
+		Health:     s.storage.health,
 		Logger:     s.logger,
 	})
 	s.members = membership.New(membership.Config{

@@ -29,6 +29,7 @@ type stages struct {
 	hasAdmin   chan struct{} // closed when createAdmin has ended
 	hasInitial chan struct{} // closed when createInitial has ended
 	ready      chan struct{} // closed when the broker serves clients
+	refusing   atomic.Bool   // see refuseWhileStarting
 	stopping   atomic.Bool   // Run hands the leaderships over
 }
 
@@ -46,6 +47,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.members.Run(background) })
 	wg.Go(func() { s.remote.Queues.Run(background) })
 	wg.Go(func() { s.storage.disk.Run(background) })
+	wg.Go(func() { s.storage.health.Run(background) })
 	if s.storage.trash != nil {
 		wg.Go(func() { s.storage.trash.Run(background) })
 	}
@@ -113,6 +115,8 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	starting, cancel := context.WithCancel(background)
 	defer context.AfterFunc(ctx, cancel)()
 	defer cancel()
+	stopRefusing := s.refuseWhileStarting(starting)
+	defer stopRefusing()
 	if err := s.controller.WaitRegistered(starting); err != nil {
 		return nil //nolint:nilerr // stopped before the cluster had a leader
 	}
@@ -144,13 +148,14 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 		return err
 	}
 	s.warnUnguarded()
-	failed := s.serveClients()
+	stopRefusing()
+	s.serveClients()
 	close(s.stage.ready)
 	s.logger.Info("serving", "addr", s.Addr(), "node", s.node, "brokers", len(s.Image().Brokers))
 	select {
 	case <-ctx.Done():
 		return nil
-	case err := <-failed:
+	case err := <-s.frontEnds.failed:
 		return err
 	}
 }

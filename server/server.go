@@ -20,6 +20,7 @@ import (
 	"balsa/server/coordinator"
 	"balsa/server/gateway"
 	"balsa/server/internal/archiver"
+	"balsa/server/internal/health"
 	"balsa/server/internal/history"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
@@ -81,6 +82,7 @@ type Server struct {
 type storage struct {
 	lock    io.Closer
 	disk    *resources.Disk
+	health  *health.Monitor
 	budget  *throttle.Disk
 	trash   *resources.Trash // nil on a simulated disk
 	journal *journal.Journal
@@ -121,6 +123,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	}
 	s.frontEnds.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
 	s.frontEnds.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
+	s.frontEnds.failed = make(chan error, 1)
 	s.machine.Observe(s.guard.logins)
 	s.scheduler = s.newScheduler()
 	if err := s.open(); err != nil {

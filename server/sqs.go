@@ -14,6 +14,7 @@ import (
 	"balsa/internal/rules/bounds"
 	"balsa/protocol/queue"
 	"balsa/server/access"
+	"balsa/server/peer"
 	"balsa/server/sqs"
 	"balsa/server/tlsfiles"
 )
@@ -48,6 +49,7 @@ func (s *Server) openSQS() error {
 		Topic:         topics.find,
 		Receiving:     s.sqsWorker(new(access.Cache)),
 		Isolation:     s.leaders.Contact,
+		Forward:       s.forwardSQS,
 		Strangers:     s.newAudit(),
 		DiskEncrypted: s.config.SQSDiskEncrypted,
 		Limits:        sqs.DefaultLimits(),
@@ -64,6 +66,7 @@ func (s *Server) openSQS() error {
 		c.MayDescribe = s.mayDescribe(new(access.Cache))
 	}
 	s.frontEnds.sqsHandler = sqs.New(c)
+	peer.Handle(s.peers, sqsService, s.serveForwardedSQS)
 	s.frontEnds.sqs = sqs.NewServer(sqs.ServerConfig{
 		Handler: s.frontEnds.sqsHandler,
 		Sockets: sockets,

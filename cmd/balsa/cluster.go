@@ -19,6 +19,7 @@ type clusterCmd struct {
 	Status    clusterStatusCmd    `cmd:"" help:"Show nodes, leaders and partitions that are not fully replicated."`
 	Add       clusterAddCmd       `cmd:"" help:"Give nodes that joined their share of the partitions."`
 	Drain     clusterDrainCmd     `cmd:"" help:"Move everything off nodes."`
+	Demote    clusterDemoteCmd    `cmd:"" help:"Take the leaderships off a node, for maintenance."`
 	Remove    clusterRemoveCmd    `cmd:"" help:"Take a drained node out of the cluster."`
 	Invite    clusterInviteCmd    `cmd:"" help:"Print a token with which nodes join a secure cluster."`
 	Rebalance clusterRebalanceCmd `cmd:"" help:"Spread replicas and leaders evenly over the nodes."`
@@ -114,7 +115,7 @@ func printHealth(w io.Writer, s *operator.Health) {
 		if rack == "" {
 			rack = "-"
 		}
-		g.Add(int64(node.ID), node.Address, rack, node.State, node.Leaders, node.Replicas, node.InSync)
+		g.Add(int64(node.ID), node.Address, rack, node.Summary(), node.Leaders, node.Replicas, node.InSync)
 	}
 	g.Print(w)
 	printTroubled(w, s.Troubled)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -79,7 +80,7 @@ type moveProgress struct {
 	checked time.Time // when tellBlocked last looked for those
 }
 
-// tellBlocked names the nodes that are down and keep the remaining partitions from moving, whenever
+// tellBlocked names the nodes that keep the remaining partitions from moving, whenever
 // these nodes change. It removes other partitions from moving.
 func (m *mover) tellBlocked(
 	ctx context.Context, said *moveProgress, left map[operator.Partition]int64, moving operator.Moves,
@@ -99,8 +100,8 @@ func (m *mover) tellBlocked(
 		return // follow reports a cluster that does not answer
 	}
 	if said.down = blocked.Nodes; len(said.down) > 0 {
-		m.say("%s cannot move while node %s is down: start it, or cancel with `balsa topic reassign --cancel`",
-			firstOf(blocked.Partitions[0], len(blocked.Partitions)), cli.NodeList(said.down))
+		m.say("%s cannot move while %s: `balsa doctor` has the remedy, and `balsa topic reassign --cancel` cancels",
+			firstOf(blocked.Partitions[0], len(blocked.Partitions)), strings.Join(blocked.Causes, " and "))
 	}
 }
 

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -70,12 +72,15 @@ func (m *mover) awaitNodes(ctx context.Context, ids []int32, timeout time.Durati
 		if len(missing) == 0 {
 			return layout, nil
 		}
+		why, hint := "has not joined", "start it with `balsa server --join`, see `balsa cluster status`"
+		if hindrance, known := layout.Hindrance[missing[0]]; known {
+			missing, why, hint = missing[:1], hindrance, "`balsa doctor` has the remedy"
+		}
 		if time.Now().After(deadline) {
-			return nil, cli.Failf("start it with `balsa server --join`, see `balsa cluster status`",
-				"node %s has not joined", cli.NodeList(missing))
+			return nil, cli.Failf(hint, "node %s %s", cli.NodeList(missing), why)
 		}
 		if !said {
-			m.say("waiting for node %s", cli.NodeList(missing))
+			m.say("waiting for node %s, which %s: %s", cli.NodeList(missing), why, hint)
 		}
 		if !timers.Sleep(ctx, followInterval) {
 			return nil, ctx.Err()
@@ -142,12 +147,16 @@ func (m *mover) electAll(ctx context.Context) error {
 	if m.Plan {
 		return cli.Usagef("leave one of them out", "--plan and --leaders-only do not go together")
 	}
-	results, err := m.elect(ctx, nil)
+	layout, err := m.layout(ctx)
+	if err != nil {
+		return err
+	}
+	wanted, failed := electable(layout)
+	results, err := m.elect(ctx, wanted)
 	if err != nil {
 		return fmt.Errorf("elect preferred leaders: %w", err)
 	}
 	m.report = moveReport{State: "done", Moves: []plannedMove{}}
-	var failed error
 	for topic, partitions := range results {
 		for number, r := range partitions {
 			switch {
@@ -164,6 +173,24 @@ func (m *mover) electAll(ctx context.Context) error {
 	}
 	m.say("%s elected", human.Plural(int64(m.report.Leaders), "leader"))
 	return m.print()
+}
+
+// electable returns the partitions whose preferred leaders may lead. The error names the other leaders.
+func electable(layout *operator.Layout) (wanted kadm.TopicsSet, err error) {
+	wanted = kadm.TopicsSet{}
+	hindered := map[int32]int64{}
+	for _, p := range layout.Partitions {
+		if preferred := p.Replicas[0]; layout.Hindrance[preferred] != "" {
+			hindered[preferred]++
+		} else {
+			wanted.Add(p.Topic, p.Number)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(hindered)) {
+		err = errors.Join(err, cli.Failf("see `balsa cluster status`", "node %d %s, so it cannot lead its %s",
+			id, layout.Hindrance[id], human.Plural(hindered[id], "partition")))
+	}
+	return wanted, err
 }
 
 type clusterDrainCmd struct {
@@ -189,8 +216,8 @@ func (c *clusterDrainCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		moves, err := layout.PlanDrain(c.Nodes...)
 		if err != nil {
-			return cli.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`",
-				"%w", err)
+			return cli.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`; "+
+				"`balsa cluster demote` moves only the leaderships", "%w", err)
 		}
 		if !c.Plan {
 			for _, id := range c.Nodes {

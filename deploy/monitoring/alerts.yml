@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer."
       - alert: BalsaNodeIsolated
-        expr: balsa_isolated == 1
+        expr: balsa_isolated == 1 unless on (instance) balsa_disk_unhealthy{condition!~"full|slow"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -36,6 +36,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} do not work. Its log has the reason."
+      - alert: BalsaDiskUnhealthy
+        expr: balsa_disk_unhealthy{condition!="full"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is unhealthy: {{ $labels.condition }}."
+      - alert: BalsaCertificateExpires
+        expr: balsa_certificate_renew_by_timestamp_seconds < time()
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.file }} of {{ $labels.instance }} expires soon, or has expired."
       - alert: BalsaDiskFull
         expr: balsa_disk_free_bytes == 0
         labels: {severity: critical}

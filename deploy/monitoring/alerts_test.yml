@@ -147,3 +147,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: balsa, topic: jobs, schedule: stuck}
             exp_annotations: {summary: "Schedule stuck of jobs is 9m 0s late."}
+
+  - name: a disk turns read-only, and a certificate is not renewed
+    interval: 1m
+    input_series:
+      - {series: 'balsa_disk_unhealthy{instance="a", condition="read_only"}', values: 1x20}
+      - {series: 'balsa_isolated{instance="a"}', values: 1x20}
+      - {series: 'balsa_certificate_renew_by_timestamp_seconds{instance="a", file="a.pem"}', values: 600x20}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: BalsaNodeIsolated, exp_alerts: []}
+      - eval_time: 5m
+        alertname: BalsaDiskUnhealthy
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, condition: read_only}
+            exp_annotations: {summary: "The disk of a is unhealthy: read_only."}
+      - {eval_time: 5m, alertname: BalsaCertificateExpires, exp_alerts: []}
+      - eval_time: 15m
+        alertname: BalsaCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, file: a.pem}
+            exp_annotations: {summary: "The certificate a.pem of a expires soon, or has expired."}

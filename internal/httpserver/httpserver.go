@@ -9,9 +9,11 @@ package httpserver
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 )
 
@@ -72,6 +74,22 @@ func (s *Server) Connections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.all
+}
+
+// Disconnect closes all open connections, without waiting for their requests.
+func (s *Server) Disconnect() {
+	if s == nil {
+		return
+	}
+	var open []*conn
+	s.mu.Lock()
+	for _, conns := range s.open {
+		open = slices.AppendSeq(open, maps.Keys(conns))
+	}
+	s.mu.Unlock()
+	for _, c := range open {
+		_ = c.Close()
+	}
 }
 
 // Serve starts a goroutine for each socket, which answers clients until Shutdown or Close. failed is

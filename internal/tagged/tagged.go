@@ -102,7 +102,8 @@ const (
 	// Sources has no value in a request, and asks for the queueing.Sources of the topics. Each topic
 	// of the response then has them: as JSON, or empty if there are none.
 	Sources = 10030 // MetadataRequest, MetadataResponse.Topics
-	// Unconfirmed means that the node cannot confirm its metadata. It has no value.
+	// Unconfirmed means that the node cannot confirm its metadata. Its value is the reason as text, or
+	// empty if the node is isolated.
 	Unconfirmed = 10021 // MetadataResponse, ApiVersionsResponse
 
 	// AccessKey asks for an access key: a token that is valid until it is deleted, and whose secret
@@ -128,6 +129,9 @@ const (
 	// Topology reads the AMQP topology. It has no value in a request, and routing.Entries in the
 	// response.
 	Topology = 10050 // DescribeClusterRequest, DescribeClusterResponse
+	// NodeState has no value in a request. The brokers of the response then have a nodestate.State as
+	// JSON, unless it is empty.
+	NodeState = 10060 // DescribeClusterRequest, DescribeClusterResponse.Brokers
 
 	// Health is the state of the broker that answers: a protocol.Health as JSON. The response has it
 	// if the request has WantHealth, which has no value.

@@ -17,7 +17,7 @@ import (
 // Kafka's names, the defaults of topic and group configs, and the configs that exist only as
 // dynamic ones.
 var brokerConfigs = newConfigTable(slices.Concat(staticBrokerDefs(), defaultDefs(topicConfigs, "topic"), defaultDefs(groupConfigs, "group"),
-	dynamicBrokerDefs(), fixedBrokerDefs(), []ConfigDef{cordonDef()}))
+	dynamicBrokerDefs(), fixedBrokerDefs(), []ConfigDef{cordonDef(), demoteDef()}))
 
 // staticConfig is a broker config whose value comes from config.Config.
 type staticConfig struct {

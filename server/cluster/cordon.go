@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/nodestate"
 	"balsa/raft"
 )
 
@@ -35,11 +36,13 @@ func cordonDef() ConfigDef {
 	}
 }
 
-// checkCordon refuses to cordon all brokers at once, as Kafka does.
+// checkCordon refuses to cordon all brokers at once, as Kafka does, or to demote them.
 func checkCordon(broker raft.NodeID, configs map[string]string) *failure {
-	if _, set := configs[CordonConfig]; set && broker == raft.NoNode {
-		return failf(kerr.InvalidRequest,
-			"Cannot update these configs at default cluster level, broker id must be specified: [%s]", CordonConfig)
+	for _, name := range []string{CordonConfig, nodestate.DemoteConfig} {
+		if _, set := configs[name]; set && broker == raft.NoNode {
+			return failf(kerr.InvalidRequest,
+				"Cannot update these configs at default cluster level, broker id must be specified: [%s]", name)
+		}
 	}
 	return nil
 }

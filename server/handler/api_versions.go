@@ -34,8 +34,8 @@ func (b *Broker) apiVersions(_ context.Context, r *Request, req *kmsg.ApiVersion
 	if req.Version >= 3 {
 		addFeatures(resp, b.Metadata.Image())
 	}
-	if r.Header.ClientID == kafkaerr.ObserverID && b.isolated() {
-		kafkaerr.MarkUnconfirmed(&resp.UnknownTags)
+	if r.Header.ClientID == kafkaerr.ObserverID && (b.isolated() || b.starting()) {
+		kafkaerr.MarkUnavailable(&resp.UnknownTags, b.unavailable())
 	}
 	return resp
 }

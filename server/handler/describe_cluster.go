@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/tagged"
 	"balsa/protocol"
 )
 
@@ -52,6 +53,9 @@ func (b *Broker) describeCluster(ctx context.Context, r *Request, req *kmsg.Desc
 		sb := kmsg.NewDescribeClusterResponseBroker()
 		sb.NodeID, sb.Host, sb.Port, sb.Rack = int32(broker.ID), broker.Host, broker.Port, rack(broker)
 		sb.IsFenced = !alive
+		if b.NodeState != nil && protocol.HasTag(&req.UnknownTags, tagged.NodeState) {
+			b.NodeState(broker.ID).Public().Tag(&sb.UnknownTags)
+		}
 		resp.Brokers = append(resp.Brokers, sb)
 	}
 	return resp

@@ -110,6 +110,9 @@ func answered(h protocol.RequestHeader, frame *protocol.Frame, answer saslOutcom
 // Start decodes a request and begins it. waiting becomes Request.Waiting. After an error the
 // connection must be closed.
 func (s *Session) Start(waiting context.Context, frame *protocol.Frame) (*Pending, error) {
+	if err := s.dispatcher.broker.checkStarted(frame); err != nil {
+		return nil, err
+	}
 	if s.sasl != nil {
 		if p, err := s.sasl.start(waiting, frame); p != nil || err != nil {
 			return p, err

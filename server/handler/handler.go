@@ -12,6 +12,7 @@ import (
 
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/nodestate"
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/raft"
@@ -186,6 +187,12 @@ type Broker struct {
 
 	// Isolation knows whether this broker is in contact with its cluster. Nil: it always is.
 	Isolation kafkaerr.Isolation
+	// Starting says that the broker accepts connections only to tell observers why it serves nobody.
+	// Unavailable returns that reason, or another one apart from an isolation, or "". Both may be nil.
+	Starting    func() bool
+	Unavailable func() string
+	// NodeState returns this broker's view of a node. May be nil.
+	NodeState func(raft.NodeID) nodestate.State
 
 	Tracer *trace.Tracer // nil: there are no traces
 

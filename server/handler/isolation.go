@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
+	"balsa/protocol"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/internal/facts"
@@ -19,6 +20,29 @@ import (
 // request that this broker cannot answer ends the connection, with kafkaerr.ErrIsolated.
 
 func (b *Broker) isolated() bool { return b.Isolation != nil && b.Isolation.Isolated() }
+
+func (b *Broker) starting() bool { return b.Starting != nil && b.Starting() }
+
+func (b *Broker) unavailable() string {
+	if b.Unavailable == nil {
+		return ""
+	}
+	return b.Unavailable()
+}
+
+// checkStarted returns kafkaerr.ErrIsolated while the broker starts, unless an observer asks for the
+// reason. Such a broker knows neither its users nor their rights.
+func (b *Broker) checkStarted(frame *protocol.Frame) error {
+	if !b.starting() {
+		return nil
+	}
+	const withTags = 3
+	h, _, err := protocol.ParseRequestHeader(frame.Bytes())
+	if err != nil || h.Key != int16(kmsg.ApiVersions) || h.Version < withTags || h.ClientID != kafkaerr.ObserverID {
+		return kafkaerr.ErrIsolated
+	}
+	return nil
+}
 
 // confirm returns nil when this broker has every change of the metadata that was acknowledged before.
 func (b *Broker) confirm(ctx context.Context) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/nodestate"
 	"balsa/server/coordinator"
 	"balsa/server/handler"
 	"balsa/server/trace"
@@ -26,6 +27,15 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	s := sheet{out}
 	s.gauge("build_info", "1, with the version of the node.", "version", "go_version")(1, c.node.Version(), runtime.Version())
 	s.gauge("ready", "1 if the node serves clients, as /readyz.")(number(c.node.Ready()))
+	if c.node.DiskCondition != nil {
+		condition := c.node.DiskCondition()
+		if s.diskCondition(condition); condition == nodestate.Hung {
+			return // the other numbers need locks whose holders may wait for the disk
+		}
+	}
+	if c.node.Certificates != nil {
+		s.certificates(c.node.Certificates())
+	}
 	connections := s.gauge("connections", "Open connections of clients.", "protocol")
 	for protocol, n := range c.node.Connections() {
 		connections(float64(n), protocol)

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"balsa/internal/histogram"
+	"balsa/internal/rules/nodestate"
+	"balsa/protocol"
 	"balsa/server/coordinator"
 	"balsa/server/handler"
 	"balsa/server/trace"
@@ -31,6 +33,10 @@ type Node struct {
 
 	// Leaderless counts the partitions without a known leader by topic. May be nil.
 	Leaderless func() map[string]int
+
+	// DiskCondition and Certificates may be nil.
+	DiskCondition func() nodestate.Condition
+	Certificates  func() []protocol.Certificate
 
 	Schedules func() Schedules // nil: the node sends no schedules
 

@@ -1,6 +1,9 @@
 package network
 
-import "balsa/server/handler"
+import (
+	"balsa/internal/rules/kafkaerr"
+	"balsa/server/handler"
+)
 
 // Connection describes an open connection of a client.
 type Connection struct {
@@ -8,6 +11,16 @@ type Connection struct {
 
 	Address  string // host:port of the client
 	Received int64  // bytes
+}
+
+// Disconnect resets all open connections, without waiting for their requests.
+func (l *Listener) Disconnect() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for c := range l.conns {
+		c.resetIfIsolated(kafkaerr.ErrIsolated)
+		c.cut()
+	}
 }
 
 // Clients returns the open connections whose TLS handshake is done, in no order.

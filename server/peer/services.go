@@ -46,6 +46,9 @@ const (
 
 	Replies = 40 // passes direct replies of AMQP to their requesters
 	Holders = 41 // tells whether a connection or a consumer of AMQP still exists
+
+	Health = 42 // exchanges the conditions of two brokers' disks
+	SQS    = 43 // answers a request of an SQS client that a withdrawn broker has forwarded
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -96,6 +99,9 @@ var services = [...]rules{
 
 	Replies: {"Replies", time.Minute, lists, fenced},
 	Holders: {"Holders", time.Second, small, liveProcess},
+
+	Health: {"Health", time.Second, small, liveProcess},
+	SQS:    {"SQS", time.Minute, lists, fenced},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the

@@ -52,6 +52,8 @@ type Config struct {
 	Topic func(ctx context.Context, name string) (t Topic, ok bool)
 	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
 	Isolation kafkaerr.Isolation
+	// Forward may let another node answer a request, and reports whether it has. It may be nil.
+	Forward func(w http.ResponseWriter, r *http.Request, body []byte) bool
 	// MaxConnections returns the limit of the port. Each waiting call has a connection, so a user's
 	// share of the calls is its share of the port. May be nil.
 	MaxConnections func() int
@@ -182,6 +184,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer h.bytes.Add(-int64(cap(body)))
 	if err != nil {
 		http.Error(w, err.Error(), status)
+		return
+	}
+	if h.config.Forward != nil && h.config.Forward(w, r, body) {
 		return
 	}
 	decoded, err := wire.Decode(r, body)

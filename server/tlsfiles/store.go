@@ -28,6 +28,8 @@ type Files struct {
 type Loaded struct {
 	Certificate *tls.Certificate // nil without Files.Cert
 	Authorities *x509.CertPool   // nil without Files.CA
+
+	lastCA *x509.Certificate // the last of Authorities to expire
 }
 
 const (
@@ -158,7 +160,7 @@ func (s *Store) remind(now time.Time) {
 		s.logger.Error("the certificate has ended: clients refuse it", attrs...)
 	case now.Before(c.Leaf.NotBefore):
 		s.logger.Error("the certificate is not valid yet: clients refuse it", attrs...)
-	case now.Add(soon).After(c.Leaf.NotAfter) && c.Leaf.NotAfter.Sub(c.Leaf.NotBefore) > 2*soon:
+	case now.After(Validity{NotBefore: c.Leaf.NotBefore, NotAfter: c.Leaf.NotAfter}.RenewBy()):
 		s.logger.Warn("the certificate ends soon", attrs...)
 	default:
 		return
@@ -195,6 +197,9 @@ func (s *Store) load() (*Loaded, error) {
 	loaded.Authorities = x509.NewCertPool()
 	for _, c := range cas {
 		loaded.Authorities.AddCert(c)
+		if loaded.lastCA == nil || byExpiry(c, loaded.lastCA) > 0 {
+			loaded.lastCA = c
+		}
 	}
 	return loaded, nil
 }

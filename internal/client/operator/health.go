@@ -9,11 +9,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/nodestate"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 )
 
@@ -82,6 +86,9 @@ const isolatedView = "the node that answered is isolated, without a majority or 
 // noHeartbeats is the reason of a node that the cluster has given up.
 const noHeartbeats = "no heartbeats"
 
+// notRegistered is the reason of a node that has replicas, but was removed or has never started.
+const notRegistered = "not registered"
+
 // Node is a broker of the cluster. Leaders, Replicas and InSync leave out the internal topics.
 type Node struct {
 	ID       int32  `json:"id"`
@@ -91,6 +98,8 @@ type Node struct {
 	Leaders  int    `json:"leaders"`
 	Replicas int    `json:"replicas"`
 	InSync   int    `json:"in_sync"`
+	// Seen is the view of the broker that has answered.
+	Seen nodestate.State `json:"health,omitzero"`
 
 	Held int  `json:"-"` // replicas of all topics
 	Disk Disk `json:"-"`
@@ -99,8 +108,23 @@ type Node struct {
 // Down says whether the node does not serve.
 func (n *Node) Down() bool { return strings.HasPrefix(n.State, stateDown) }
 
+// Registered says whether the cluster knows the node's address.
+func (n *Node) Registered() bool { return n.State != stateDown+notRegistered }
+
 // Cordoned says whether the node serves, but gets no new replicas.
 func (n *Node) Cordoned() bool { return n.State == stateCordoned }
+
+// Summary returns State, with the reason if a node that serves should not lead.
+func (n *Node) Summary() string {
+	switch wait := time.Until(n.Seen.LeadsFrom).Round(time.Second); {
+	case n.Down():
+	case n.Seen.Demoted:
+		return n.State + ", demoted"
+	case wait > 0:
+		return n.State + ", unstable: leads in " + human.Roughly(wait)
+	}
+	return n.State
+}
 
 // Troubled is a partition without a leader, or with too few replicas in sync.
 type Troubled struct {
@@ -119,10 +143,24 @@ func (c *Cluster) Health(ctx context.Context, wantNodes int) (*Health, error) {
 	if err != nil {
 		return nil, err
 	}
+	if other := h.healthyWitness(); other != nil {
+		if theirs, err := c.Survey(ctx, c.Broker(other.ID)); err == nil {
+			h = theirs
+		}
+	}
 	c.probe(ctx, h)
 	c.CheckVoters(ctx, h)
 	h.Judge(wantNodes)
 	return h, nil
+}
+
+// healthyWitness returns another node to ask if a node with a broken disk may have answered, or nil.
+func (h *Health) healthyWitness() *Node {
+	up := slices.IndexFunc(h.Nodes, func(n Node) bool { return !n.Down() })
+	if up < 0 || !h.Isolated || !slices.ContainsFunc(h.Nodes, func(n Node) bool { return n.Seen.Disk.Broken() }) {
+		return nil
+	}
+	return &h.Nodes[up]
 }
 
 // Survey reads the nodes and partitions as one broker sees them, and judges nothing. The State of a
@@ -164,14 +202,22 @@ func listNodes(ctx context.Context, broker kmsg.Requestor, metadata *kmsg.Metada
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
+	req.UnknownTags.Set(tagged.NodeState, nil)
 	resp, err := req.RequestWith(ctx, broker)
 	if err = cmp.Or(err, kerr.ErrorForCode(orEmpty(resp).ErrorCode)); err != nil {
 		return nodes, fmt.Errorf("describe cluster: %w", err)
 	}
 	for _, b := range resp.Brokers {
-		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == b.NodeID }) {
-			nodes = append(nodes, Node{ID: b.NodeID, Address: address(b.Host, b.Port), State: stateDown + noHeartbeats})
+		seen, reason := nodestate.FromTags(&b.UnknownTags), noHeartbeats
+		if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == b.NodeID }); i >= 0 {
+			nodes[i].Seen = seen
+			continue
 		}
+		if seen.Disk.Broken() {
+			reason = "its disk " + seen.Disk.Predicate()
+		}
+		down := Node{ID: b.NodeID, Address: address(b.Host, b.Port), State: stateDown + reason, Seen: seen}
+		nodes = append(nodes, down)
 	}
 	return nodes, nil
 }
@@ -214,7 +260,7 @@ func (h *Health) node(id int32) *Node {
 			return &h.Nodes[i]
 		}
 	}
-	h.Nodes = append(h.Nodes, Node{ID: id, Address: "-", State: stateDown + "not registered"})
+	h.Nodes = append(h.Nodes, Node{ID: id, Address: "-", State: stateDown + notRegistered})
 	return &h.Nodes[len(h.Nodes)-1]
 }
 
@@ -276,7 +322,9 @@ func (h *Health) Up() (n int) {
 // Judge lists the problems of the cluster. It is healthy if there are none.
 func (h *Health) Judge(wantNodes int) {
 	for i := range h.Nodes {
-		if n := &h.Nodes[i]; n.Down() {
+		if n := &h.Nodes[i]; n.Seen.Disk != nodestate.Healthy {
+			h.Problems = append(h.Problems, n.Seen.Disk.Problem(n.ID)+": "+n.Seen.Disk.Remedy())
+		} else if n.Down() {
 			h.Problems = append(h.Problems, fmt.Sprintf("node %d is %s", n.ID, n.State))
 		} else if problem := n.Disk.problem(); problem != "" {
 			h.Problems = append(h.Problems, fmt.Sprintf("the disk of node %d %s", n.ID, problem))

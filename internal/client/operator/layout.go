@@ -17,6 +17,8 @@ import (
 type Layout struct {
 	Brokers []PlanBroker // by id; a node that is down or cordoned is Closed
 	Alive   map[int32]bool
+	// Hindrance says why a node cannot take replicas or leaderships, as in "is down". It lacks the others.
+	Hindrance map[int32]string
 	// Partitions have the replicas that they will have when the current reassignments have ended.
 	Partitions []Assignment
 	InSync     map[Partition]int // size of the ISR
@@ -44,8 +46,12 @@ func (c *Cluster) Layout(ctx context.Context) (*Layout, error) {
 	}
 	dirs := c.allLogDirs(ctx, metadata, nil)
 	l := &Layout{Alive: map[int32]bool{}, InSync: map[Partition]int{}, sizes: largestReplicas(dirs), moves: moves}
+	l.Hindrance = map[int32]string{}
 	for _, n := range nodes {
 		l.Alive[n.ID] = !n.Down()
+		if why := hindrance(&n, dirs[n.ID]); why != "" {
+			l.Hindrance[n.ID] = why
+		}
 		l.Brokers = append(l.Brokers, PlanBroker{ID: n.ID, Rack: n.Rack, Closed: n.Down() || cordoned(dirs[n.ID])})
 	}
 	slices.SortFunc(l.Brokers, func(a, b PlanBroker) int { return cmp.Compare(a.ID, b.ID) })

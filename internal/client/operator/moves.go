@@ -108,15 +108,21 @@ func (c *Cluster) Cordon(ctx context.Context, node int32, closed bool) error {
 	if closed {
 		dirs = kmsg.StringPtr("*")
 	}
-	req := alterConfigs(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(node)), map[string]*string{"cordoned.log.dirs": dirs})
-	resp, err := c.askNodeOrOther(ctx, node, req)
-	if err == nil {
-		err = alterError(resp)
-	}
-	if err != nil {
+	err := c.alterNode(ctx, node, "cordoned.log.dirs", dirs)
+	if err != nil && !errors.Is(err, kerr.BrokerIDNotRegistered) { // such a node gets no replicas anyway
 		return fmt.Errorf("cordon node %d: %w", node, err)
 	}
 	return nil
+}
+
+// alterNode sets a config of a node, or deletes it if value is nil.
+func (c *Cluster) alterNode(ctx context.Context, node int32, name string, value *string) error {
+	req := alterConfigs(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(node)), map[string]*string{name: value})
+	resp, err := c.askNodeOrOther(ctx, node, req)
+	if err != nil {
+		return err
+	}
+	return alterError(resp)
 }
 
 // askNodeOrOther sends a change of a node's configs to that node. If it is down, any other node

@@ -15,7 +15,7 @@ func TestBlockedMoves(t *testing.T) {
 		"two of three are down":     {[]int32{1, 2, 3}, []int32{3, 4}, []int32{1, 2}},
 	} {
 		move := Moving{Replicas: append(c.former, 4), Adding: []int32{4}, Removing: []int32{1}}
-		got := Moves{{"scans", 0}: move}.blocked(c.alive)
+		got := Moves{{"scans", 0}: move}.blocked(c.alive, nil)
 		if !slices.Equal(got.Nodes, c.want) || len(got.Partitions) != min(len(c.want), 1) {
 			t.Errorf("%s: %+v, want the nodes %v", name, got, c.want)
 		}

@@ -2,9 +2,12 @@ package operator
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"balsa/internal/human"
+	"balsa/internal/rules/nodestate"
 )
 
 // Outage is the part of a cluster's health that one node knows without asking another. The zero
@@ -15,6 +18,7 @@ type Outage struct {
 	NoController bool
 	DiskFull     bool    // of Node
 	Down         []int32 // sorted
+	States       map[int32]nodestate.State
 	// Leaderless counts partitions of users' topics, and InternalLeaderless those of internal ones.
 	Leaderless, InternalLeaderless int
 }
@@ -27,14 +31,22 @@ func (o Outage) Problems() (problems []string) {
 		}
 	}
 	down := strings.ReplaceAll(strings.Trim(fmt.Sprint(o.Down), "[]"), " ", ", ")
+	for _, node := range slices.Sorted(maps.Keys(o.States)) {
+		disk := o.States[node].Disk
+		add(disk != nodestate.Healthy, "The disk of node %d %s.", node, disk.Predicate())
+	}
+	if o.Isolated && o.States[o.Node].Disk.Broken() {
+		return append(problems, "Use the console of another node.")
+	}
 	if o.Isolated { // the other nodes may serve, so nothing else is sure
 		add(true, "Node %d has no contact with a majority of its cluster, or with the controller.", o.Node)
 		add(len(o.Down) == 1, "It does not hear node %s.", down)
 		add(len(o.Down) > 1, "It does not hear nodes %s.", down)
 		return problems
 	}
-	add(len(o.Down) == 1, "Node %s is down.", down)
-	add(len(o.Down) > 1, "Nodes %s are down.", down)
+	for _, node := range o.Down {
+		add(true, "Node %d is down%s.", node, o.States[node].Since())
+	}
 	add(o.DiskFull, "The disk of node %d is full: producing there is refused.", o.Node)
 	add(o.NoController, "There is no controller.")
 	add(o.Leaderless > 0, "There is no leader for %s.", human.Plural(int64(o.Leaderless), "partition"))

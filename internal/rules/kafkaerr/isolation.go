@@ -49,6 +49,22 @@ const ObserverID = "balsa-observer"
 // MarkUnconfirmed marks a response as unconfirmed.
 func MarkUnconfirmed(tags *kmsg.Tags) { tags.Set(tagged.Unconfirmed, nil) }
 
+// MarkUnavailable is MarkUnconfirmed with a reason. An empty one means an isolation.
+func MarkUnavailable(tags *kmsg.Tags, reason string) { tags.Set(tagged.Unconfirmed, []byte(reason)) }
+
+// AwaitsMajority is the reason of a starting node that hears no controller.
+const AwaitsMajority = "the node is starting, and waits for a majority of its cluster"
+
+// WhyUnavailable returns the reason of MarkUnavailable.
+func WhyUnavailable(tags *kmsg.Tags) (reason string) {
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == tagged.Unconfirmed {
+			reason = string(value)
+		}
+	})
+	return reason
+}
+
 // IsUnconfirmed says whether a response is unconfirmed.
 func IsUnconfirmed(tags *kmsg.Tags) bool { return protocol.HasTag(tags, tagged.Unconfirmed) }
 

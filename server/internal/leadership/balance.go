@@ -5,8 +5,10 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"balsa/internal/rules/nodestate"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -17,60 +19,44 @@ const (
 	// Kafka leader.imbalance.check.interval.seconds is 300, but here a transfer takes only
 	// milliseconds.
 	balanceInterval = 5 * time.Second
-	// stableTime is how long the preferred leader must have been connected before it gets its
-	// leaderships back.
-	stableTime = 3 * time.Second
 	// transferConcurrency bounds the transfers under way at once.
 	transferConcurrency = 4
 	transferTimeout     = 5 * time.Second
 	// transferPause is the time after a failed transfer before the next attempt, because each
 	// attempt blocks the group's producers.
 	transferPause = time.Minute
+	// yieldPause replaces transferPause on a node that should not lead.
+	yieldPause = 5 * time.Second
 )
 
-// balancer moves leaderships. While the node runs, it returns them to the preferred leaders, so
-// that a restarted node gets its leaderships back. Before the node stops, it hands all of them
-// over.
+// balancer moves leaderships. It returns them to their preferred leaders, so that a restarted node gets
+// its share back. hand_over.go has the moves away from this node.
 type balancer struct {
 	node   raft.NodeID
 	host   *raft.Host
 	groups func() []*raft.Group
 	image  func() *cluster.Image
+	disk   func(raft.NodeID) nodestate.Condition
 	logger *slog.Logger
 
-	mu sync.Mutex // guards notBefore; elections that administrators request run beside the balancer
-	// notBefore is the time of the next attempt for groups whose last transfer failed.
-	notBefore map[raft.GroupID]time.Time
+	records records
+
+	mu     sync.Mutex                 // guards failed; elections that administrators request run beside the balancer
+	failed map[raft.GroupID]time.Time // the time of each group's last transfer, if that failed
 }
 
-// resting reports whether a transfer of the group failed less than transferPause ago.
-func (b *balancer) resting(id raft.GroupID, now time.Time) bool {
+// failedWithin reports whether a transfer of the group failed less than d ago.
+func (b *balancer) failedWithin(id raft.GroupID, d time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return now.Before(b.notBefore[id])
+	return time.Since(b.failed[id]) < d
 }
 
 // run returns leaderships to their preferred leaders until ctx ends.
 func (b *balancer) run(ctx context.Context) {
-	aliveSince := map[raft.NodeID]time.Time{}
 	timers.Every(ctx, balanceInterval, func() {
-		now := time.Now()
-		stable := map[raft.NodeID]bool{}
-		for n := range b.image().Brokers {
-			switch {
-			case !b.host.Accepts(n):
-				delete(aliveSince, n)
-			case aliveSince[n].IsZero():
-				aliveSince[n] = now
-			default:
-				stable[n] = now.Sub(aliveSince[n]) >= stableTime
-			}
-		}
-		moved := b.transfer(ctx, func(id raft.GroupID, replicas []raft.NodeID) raft.NodeID {
-			if len(replicas) == 0 || replicas[0] == b.node || !stable[replicas[0]] || b.resting(id, now) {
-				return raft.NoNode
-			}
-			return replicas[0]
+		moved := b.toPreferred(ctx, func(_ raft.GroupID, preferred raft.NodeID) bool {
+			return b.records.of(preferred).stable(time.Now())
 		})
 		if moved > 0 {
 			b.logger.Info("returned leaderships to their preferred leaders", "partitions", moved)
@@ -78,32 +64,26 @@ func (b *balancer) run(ctx context.Context) {
 	})
 }
 
-// handOver moves all leaderships away from this node.
-func (b *balancer) handOver(ctx context.Context) {
-	moved := b.transfer(ctx, func(id raft.GroupID, replicas []raft.NodeID) raft.NodeID {
-		var others []raft.NodeID
-		for _, n := range replicas {
-			if n != b.node && b.host.Accepts(n) {
-				others = append(others, n)
-			}
-		}
-		if len(others) == 0 {
+// toPreferred hands the wanted groups to their preferred leaders, unless those are demoted or unhealthy.
+func (b *balancer) toPreferred(ctx context.Context, wanted func(raft.GroupID, raft.NodeID) bool) int {
+	return b.transfer(ctx, transferConcurrency, func(g *raft.Group, replicas []raft.NodeID) raft.NodeID {
+		to := replicas[0]
+		if to == b.node || !wanted(g.ID(), to) || b.fitness(to) <= demoted || b.failedWithin(g.ID(), transferPause) {
 			return raft.NoNode
 		}
-		return others[int(id.Partition)%len(others)]
+		return to
 	})
-	if moved > 0 {
-		b.logger.Info("handed over leaderships before stopping", "partitions", moved)
-	}
 }
 
 // transfer hands over each group that this node leads to the node that target returns, unless that
 // is NoNode. It returns the number of groups that moved.
-func (b *balancer) transfer(ctx context.Context, target func(raft.GroupID, []raft.NodeID) raft.NodeID) int {
-	slots := make(chan struct{}, transferConcurrency)
+func (b *balancer) transfer(
+	ctx context.Context, concurrency int, target func(*raft.Group, []raft.NodeID) raft.NodeID,
+) int {
+	slots := make(chan struct{}, concurrency)
 	image := b.image()
 	var wg sync.WaitGroup
-	moved := 0
+	var moved atomic.Int64
 	for _, g := range b.groups() {
 		if l := g.Leadership(); l.Leader != b.node || !l.Ready {
 			continue
@@ -112,7 +92,7 @@ func (b *balancer) transfer(ctx context.Context, target func(raft.GroupID, []raf
 		if topic == nil || int(g.ID().Partition) >= len(topic.Partitions) {
 			continue
 		}
-		to := target(g.ID(), topic.Partitions[g.ID().Partition].Replicas)
+		to := target(g, topic.Partitions[g.ID().Partition].Replicas)
 		// Proposals wait during a transfer, so hopeless ones are not attempted. A replica that is
 		// being added has no vote yet.
 		if to == raft.NoNode || !slices.Contains(g.Voters(), to) || !g.CaughtUp(to) || ctx.Err() != nil {
@@ -121,21 +101,25 @@ func (b *balancer) transfer(ctx context.Context, target func(raft.GroupID, []raf
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			ctx, cancel := context.WithTimeout(ctx, transferTimeout)
-			defer cancel()
-			if err := g.TransferLeadership(ctx, to); err != nil {
-				b.logger.Debug("cannot transfer leadership", "group", g.ID(), "to", to, "err", err)
-				b.mu.Lock()
-				defer b.mu.Unlock()
-				b.notBefore[g.ID()] = time.Now().Add(transferPause)
-				return
+			if b.move(ctx, g, to) {
+				moved.Add(1)
 			}
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			moved++
-			delete(b.notBefore, g.ID())
 		})
 	}
 	wg.Wait()
-	return moved
+	return int(moved.Load())
+}
+
+// move hands one group over, and reports whether that has succeeded.
+func (b *balancer) move(ctx context.Context, g *raft.Group, to raft.NodeID) bool {
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	defer cancel()
+	err := g.TransferLeadership(ctx, to)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if delete(b.failed, g.ID()); err != nil {
+		b.logger.Debug("cannot transfer leadership", "group", g.ID(), "to", to, "err", err)
+		b.failed[g.ID()] = time.Now()
+	}
+	return err == nil
 }

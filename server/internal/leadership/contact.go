@@ -38,12 +38,13 @@ type metadataGroup interface {
 
 // Contact knows whether this node is in contact with its cluster. It implements kafkaerr.Isolation.
 type Contact struct {
-	peers    *peer.Peers
-	group    metadataGroup
-	machine  *cluster.Machine
-	alive    func(raft.NodeID) bool
-	leadsAny func() bool
-	logger   *slog.Logger
+	peers     *peer.Peers
+	group     metadataGroup
+	machine   *cluster.Machine
+	alive     func(raft.NodeID) bool
+	leadsAny  func() bool
+	withdrawn func() bool // health.Monitor.Withdrawn
+	logger    *slog.Logger
 
 	abandoned atomic.Bool // the node has heard no controller at the last missedChecks checks
 	lasting   atomic.Bool // it was isolated at the last lastingChecks checks
@@ -59,13 +60,13 @@ type Contact struct {
 
 var _ kafkaerr.Isolation = (*Contact)(nil)
 
-// Isolated implements kafkaerr.Isolation.
+// Isolated implements kafkaerr.Isolation. A withdrawn node is isolated, because it stores no metadata.
 func (c *Contact) Isolated() bool {
-	return !c.hearsMajority() || c.abandoned.Load() && !c.hearsController()
+	return c.withdrawn() || !c.hearsMajority() || c.abandoned.Load() && !c.hearsController()
 }
 
-// Useless implements kafkaerr.Isolation. It costs one read from memory while the node is well.
-func (c *Contact) Useless() bool { return c.useless.Load() && !c.hearsMajority() }
+// Useless implements kafkaerr.Isolation. It costs two reads from memory while the node is well.
+func (c *Contact) Useless() bool { return c.withdrawn() || c.useless.Load() && !c.hearsMajority() }
 
 func (c *Contact) hearsMajority() bool {
 	voters, alive := c.group.Voters(), 0
@@ -96,7 +97,7 @@ func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
 		}
 		c.abandoned.Store(missed >= missedChecks)
 		c.useless.Store(!c.hearsMajority() && !c.leadsAny())
-		if isolated++; !c.Isolated() {
+		if isolated++; !c.Isolated() || c.withdrawn() { // the monitor logs a withdrawal
 			isolated = 0
 		}
 		is := isolated >= lastingChecks
@@ -123,7 +124,7 @@ func (c *Contact) Confirm(ctx context.Context) error {
 	}
 	ok := c.confirmed > before // a round that began after this call
 	timers.FollowLeader(ctx, controllerTimeout, func() bool {
-		if ok || c.lasting.Load() && c.Isolated() {
+		if ok || c.withdrawn() || c.lasting.Load() && c.Isolated() {
 			return false
 		}
 		round, began := c.rounds.Add(1), time.Now()

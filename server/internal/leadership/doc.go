@@ -8,7 +8,7 @@
 //   - View, which implements handler.Metadata. It combines the Table with the replicas that are out
 //     of service (outages.go) and the laggards (laggards.go, confirm.go).
 //   - View.Learn before the broker serves clients, View.Run while it runs, and View.HandOver before
-//     it stops. The last two move leaderships (balance.go).
+//     it stops. The last two move leaderships (balance.go, hand_over.go, probation.go).
 //   - Contact, which tells the front ends whether this broker is isolated (contact.go). What others
 //     know about brokers that this one does not hear is hearsay (hearsay.go).
 //   - RelayTransport, which carries calls around a broken link (relay.go).

@@ -145,7 +145,7 @@ func (b *balancer) elect(ctx context.Context, groups []raft.GroupID) []raft.Grou
 	defer cancel()
 	b.mu.Lock()
 	for _, id := range groups {
-		delete(b.notBefore, id) // an administrator's request overrides the pause
+		delete(b.failed, id) // an administrator's request overrides the pause
 	}
 	b.mu.Unlock()
 	for {
@@ -161,12 +161,7 @@ func (b *balancer) electOnce(ctx context.Context, groups []raft.GroupID) []raft.
 	for _, id := range groups {
 		wanted[id] = true
 	}
-	b.transfer(ctx, func(id raft.GroupID, replicas []raft.NodeID) raft.NodeID {
-		if !wanted[id] || replicas[0] == b.node || !b.host.Accepts(replicas[0]) || b.resting(id, time.Now()) {
-			return raft.NoNode
-		}
-		return replicas[0]
-	})
+	b.toPreferred(ctx, func(id raft.GroupID, _ raft.NodeID) bool { return wanted[id] })
 	image := b.image()
 	var stayed []raft.GroupID
 	for _, g := range b.groups() {

@@ -8,11 +8,13 @@ import (
 	"sync"
 	"time"
 
+	"balsa/internal/rules/nodestate"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/controller"
 	"balsa/server/handler"
+	"balsa/server/internal/health"
 	"balsa/server/partition"
 	"balsa/server/peer"
 )
@@ -27,6 +29,7 @@ type Config struct {
 	Metadata   *raft.Metadata
 	Controller *controller.Controller
 	Replicas   *partition.Manager
+	Health     *health.Monitor
 	Logger     *slog.Logger
 }
 
@@ -45,6 +48,7 @@ type View struct {
 	machine  *cluster.Machine
 	metadata *raft.Metadata
 	replicas *partition.Manager
+	health   *health.Monitor
 	laggards *laggards
 	balancer *balancer
 	hearsay  *hearsay
@@ -64,6 +68,7 @@ func New(c Config) *View {
 		machine:  c.Machine,
 		metadata: c.Metadata,
 		replicas: c.Replicas,
+		health:   c.Health,
 	}
 	c.Table.assigned = func(id raft.GroupID) bool {
 		p, _ := v.Image().Partition(id.Topic, id.Partition)
@@ -82,17 +87,18 @@ func New(c Config) *View {
 		behind:      replicas{},
 	}
 	v.balancer = &balancer{
-		node:      v.node,
-		host:      c.Host,
-		groups:    c.Replicas.Groups,
-		image:     c.Machine.Image,
-		logger:    c.Logger,
-		notBefore: map[raft.GroupID]time.Time{},
+		node:   v.node,
+		host:   c.Host,
+		groups: c.Replicas.Groups,
+		image:  c.Machine.Image,
+		logger: c.Logger,
+		disk:   c.Health.Of,
+		failed: map[raft.GroupID]time.Time{},
 	}
 	v.Elections = &Elections{peers: c.Peers, image: c.Machine.Image, leader: c.Table.get, balancer: v.balancer}
 	v.Contact = &Contact{
 		peers: c.Peers, group: c.Metadata, machine: c.Machine, alive: c.Host.Alive, leadsAny: v.leadsAny,
-		logger: c.Logger, inRound: make(chan struct{}, 1),
+		withdrawn: c.Health.Withdrawn, logger: c.Logger, inRound: make(chan struct{}, 1),
 	}
 	v.hearsay = &hearsay{
 		peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive, found: c.Relay.setRoutes,
@@ -117,6 +123,8 @@ func (v *View) Run(ctx context.Context, ready <-chan struct{}) {
 	wg.Go(func() { v.Outages.run(ctx, v.Brokers, v.peers) })
 	wg.Go(func() { v.laggards.run(ctx, ready, v.Brokers, v.peers) })
 	wg.Go(func() { v.balancer.run(ctx) })
+	wg.Go(func() { timers.Every(ctx, contactInterval, func() { v.yield(ctx) }) })
+	wg.Go(func() { timers.Every(ctx, contactInterval, func() { v.balancer.records.check(v) }) })
 	wg.Go(func() { v.Contact.run(ctx, ready) })
 	wg.Go(func() { v.Contact.watchStaleness(ctx, ready) })
 	wg.Go(func() { timers.Every(ctx, contactInterval, func() { v.Control.absences.check(v) }) })
@@ -160,18 +168,15 @@ func (v *View) allLed() bool {
 	return true
 }
 
-// HandOver moves all leaderships away from this broker. That includes the metadata group: otherwise
-// clients would be told for a moment that there is no controller.
-func (v *View) HandOver(ctx context.Context) {
-	v.balancer.handOver(ctx)
-	if v.Controller() != v.node {
-		return
+// State returns this broker's view of a node.
+func (v *View) State(node raft.NodeID) nodestate.State {
+	r, s := v.balancer.records.of(node), nodestate.State{Disk: v.health.Of(node), Demoted: v.Image().Demoted(node)}
+	if !v.Alive(node) {
+		s.DownSince, s.DownEarlier = r.downSince, !r.seen
+	} else if !r.wellSince.IsZero() && r.flaps(time.Now()) {
+		s.LeadsFrom = r.probationEnd()
 	}
-	for _, node := range v.Brokers() {
-		if node != v.node && v.host.Accepts(node) && v.metadata.TransferLeadership(ctx, node) == nil {
-			return
-		}
-	}
+	return s
 }
 
 // Image returns the cluster's metadata.
@@ -183,8 +188,11 @@ func (v *View) Brokers() []raft.NodeID { return slices.Collect(maps.Keys(v.Image
 // Controller returns the leader of the metadata group.
 func (v *View) Controller() raft.NodeID { return v.metadata.Leadership().Leader }
 
-// Alive reports whether a broker answers this one, or another broker that does.
-func (v *View) Alive(node raft.NodeID) bool { return v.relay.Reaches(node) }
+// Alive reports whether a broker answers this one, or another broker that does. A withdrawn broker
+// is not alive.
+func (v *View) Alive(node raft.NodeID) bool {
+	return v.relay.Reaches(node) && (node != v.node || !v.health.Withdrawn())
+}
 
 // InService reports whether a broker answers and its replica of a partition is in service.
 func (v *View) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool {

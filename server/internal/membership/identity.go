@@ -20,6 +20,12 @@ const identityFile = "node.json"
 // MetadataDir is the metadata group's directory in the data directory.
 const MetadataDir = "metadata"
 
+// RequiredFiles names the files and folders of a data directory without which a node forgets its votes or
+// acknowledgements.
+func RequiredFiles() []string {
+	return []string{raft.StableFile, filepath.Join(MetadataDir, raft.MetadataFile), partition.LogsDir}
+}
+
 type identity struct {
 	Version int         `json:"version"`
 	NodeID  raft.NodeID `json:"node_id"`

@@ -5,6 +5,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -184,8 +185,8 @@ func (id *Identity) pingError(ctx context.Context, how Connector, address string
 	if refused := id.loginError(ctx, how, address, err); refused != nil {
 		return refused
 	}
-	if IsHangUp(err) && how.isolated(ctx, address) {
-		err = errIsolated
+	if IsHangUp(err) {
+		err = cmp.Or(how.isolation(ctx, address), err)
 	}
 	return unreachable([]string{address}, map[string]error{address: err})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/rules/kafkaerr"
 )
 
 // unreachable is the error when no broker answered. It names the cause for each address.
@@ -23,8 +24,8 @@ func unreachable(addresses []string, errs map[string]error) error {
 		if refused, ok := errors.AsType[*Refusal](TLSReason(err)); ok {
 			problem, hint = "cannot connect to ", refused.Hint
 		}
-		if errors.Is(err, errIsolated) {
-			problem, hint = "no broker serves at ", cli.IsolatedHint
+		if errors.Is(err, kafkaerr.ErrIsolated) {
+			problem, hint = "no broker serves at ", UnavailableHint(err)
 		}
 	}
 	return &cli.Error{Err: errors.New(problem + strings.Join(reasons, "; ")), Hint: hint, Code: cli.ExitUnreachable}

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -97,8 +98,8 @@ func (c Connector) Connect(ctx context.Context, address string) (net.Conn, error
 	if err == nil {
 		return c.open(ctx, address)
 	}
-	if errors.Is(err, ErrHungUp) && c.isolated(ctx, address) {
-		return nil, dialError(address, errIsolated)
+	if errors.Is(err, ErrHungUp) {
+		err = cmp.Or(c.isolation(ctx, address), err)
 	}
 	if c.TLS == nil && (errors.Is(err, ErrHungUp) || errors.Is(err, ErrNotKafka)) && c.speaksTLS(ctx, address) {
 		err = ErrWantsTLS

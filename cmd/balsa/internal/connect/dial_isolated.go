@@ -1,11 +1,14 @@
 package connect
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/rules/kafkaerr"
 )
 
@@ -13,21 +16,43 @@ import (
 var errIsolated error = isolatedError{}
 
 // isolatedError is a timeout, so that the client tries again: the outage may end.
-type isolatedError struct{ silentError }
+type isolatedError struct {
+	silentError
+	reason string // in the node's words, if it is starting or its disk is broken
+}
 
-func (isolatedError) Error() string {
-	return "the node has no contact with a majority of its cluster, or with the controller"
+func (e isolatedError) Error() string {
+	return cmp.Or(e.reason, "the node has no contact with a majority of its cluster, or with the controller")
 }
 
 func (isolatedError) Unwrap() error { return kafkaerr.ErrIsolated }
 
-// isolated asks a node whether it is isolated from its cluster. That needs no login.
-func (c Connector) isolated(ctx context.Context, address string) bool {
-	isolated, _ := c.askIsolated(ctx, address)
-	return isolated
+// UnavailableHint returns the remedy for a node that serves no clients.
+func UnavailableHint(err error) string {
+	switch e, _ := errors.AsType[isolatedError](err); e.reason {
+	case "":
+		return cli.IsolatedHint
+	case kafkaerr.AwaitsMajority:
+		return "start the other nodes; if their disks are lost, see `balsa cluster recover --help`"
+	}
+	return "name another node with --brokers; the log of this one says more"
 }
 
-func (c Connector) askIsolated(ctx context.Context, address string) (bool, error) {
+// isolated asks a node whether it is isolated from its cluster. That needs no login.
+func (c Connector) isolated(ctx context.Context, address string) bool {
+	return c.isolation(ctx, address) != nil
+}
+
+// isolation returns an isolatedError if a node says that it serves no clients, and otherwise nil.
+func (c Connector) isolation(ctx context.Context, address string) error {
+	if err := c.askServes(ctx, address); errors.Is(err, kafkaerr.ErrIsolated) {
+		return err
+	}
+	return nil
+}
+
+// askServes returns nil if a node answers that it serves clients.
+func (c Connector) askServes(ctx context.Context, address string) error {
 	const withTags = 3
 	request := &kmsg.ApiVersionsRequest{Version: withTags, ClientSoftwareName: "balsa-cli", ClientSoftwareVersion: "1"}
 	response := &kmsg.ApiVersionsResponse{Version: withTags}
@@ -38,7 +63,10 @@ func (c Connector) askIsolated(ctx context.Context, address string) (bool, error
 		}
 		return response.ReadFrom(body)
 	})
-	return err == nil && kafkaerr.IsUnconfirmed(&response.UnknownTags), err
+	if err == nil && kafkaerr.IsUnconfirmed(&response.UnknownTags) {
+		return isolatedError{reason: kafkaerr.WhyUnavailable(&response.UnknownTags)}
+	}
+	return err
 }
 
 // vantage returns the address from which an observer sees most of the cluster: that of a node that
@@ -46,7 +74,7 @@ func (c Connector) askIsolated(ctx context.Context, address string) (bool, error
 func (c Connector) vantage(ctx context.Context, addresses []string) string {
 	if len(addresses) > 1 && c.isolated(ctx, addresses[0]) {
 		for _, address := range addresses[1:] {
-			if isolated, err := c.askIsolated(ctx, address); err == nil && !isolated {
+			if c.askServes(ctx, address) == nil {
 				return address
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/internal/rules/nodestate"
 )
 
 // judgeDisks looks at the disks that hold the records.
@@ -15,6 +16,11 @@ func (e *examination) judgeDisks() []finding {
 	remedy := spaceRemedy(e.archive())
 	var found []finding
 	least := int64(-1) // free bytes; -1: unknown
+	for _, n := range e.nodes {
+		if disk := n.seen.Disk; disk != nodestate.Healthy {
+			found = append(found, faultf(disk.Remedy(), "%s", disk.Problem(n.id)))
+		}
+	}
 	checkups := e.checkups()
 	for _, id := range slices.Sorted(maps.Keys(checkups)) {
 		c := checkups[id]
@@ -54,7 +60,8 @@ func spaceRemedy(archive *operator.Archive) string {
 func (e *examination) judgePartitions() []finding {
 	var found []finding
 	if problems := e.cluster.PartitionProblems(); len(problems) > 0 {
-		found = append(found, faultf("start the nodes that are down; `balsa cluster status` names the partitions", "%s", strings.Join(problems, "; ")))
+		remedy := e.majorityRemedy("start the nodes that are down") + "; `balsa cluster status` names the partitions"
+		found = append(found, faultf(remedy, "%s", strings.Join(problems, "; ")))
 	}
 	if n := e.cluster.Unreplicated; n > 0 && len(e.cluster.Nodes) >= 3 {
 		found = append(found, warningf("give their topics three replicas with `balsa topic reassign`",

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/human"
+	"balsa/internal/rules/nodestate"
 	"balsa/internal/safetext"
 	"balsa/protocol"
 )
@@ -55,12 +57,26 @@ func (e *examination) judgeNodes() []finding {
 	var found []finding
 	for _, n := range e.nodes {
 		switch {
+		case n.seen.Disk.Broken() && n.down != "":
+			found = append(found, faultf("", "node %d is out of service%s, because of its disk", n.id, n.seen.Since()))
+		case n.visit.starts():
+			found = append(found, faultf("its log says what it waits for", "node %d serves no clients: %s",
+				n.id, connect.DialReason(n.visit.silent)))
+		case n.unregistered:
+			found = append(found, faultf("start it, with --join if it was removed; or run `balsa cluster drain`",
+				"node %d has replicas, but is not registered", n.id))
 		case n.down == "" && n.visit.isolated && !e.cluster.Isolated:
 			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between these two",
 				"node %d has no contact with the controller, node %d", n.id, e.cluster.Controller))
 		case n.down == "" && n.visit.health != nil && n.visit.health.Unheard != nil:
 			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between these two",
 				"node %d does not hear node %d, although other nodes do", n.id, *n.visit.health.Unheard))
+		case n.down == "" && n.seen.Demoted:
+			undo := fmt.Sprintf("after its maintenance: `balsa cluster demote %d --undo`", n.id)
+			found = append(found, warningf(undo, "node %d is demoted", n.id))
+		case n.down == "" && !n.seen.LeadsFrom.IsZero():
+			found = append(found, warningf("look for restarts and pauses in its log",
+				"node %d has failed repeatedly, so it does not lead yet", n.id))
 		case n.down == "":
 		case n.visit.served():
 			found = append(found, faultf("open its port for brokers (`--peer-listen`) to the other nodes",
@@ -70,9 +86,27 @@ func (e *examination) judgeNodes() []finding {
 		}
 	}
 	if e.cluster.Controller < 0 {
-		found = append(found, faultf("start a majority of the nodes", "there is no controller, so nothing can be created or changed"))
+		found = append(found, faultf(e.majorityRemedy("start a majority of the nodes"),
+			"there is no controller, so nothing can be created or changed"))
 	}
 	return conclude("nodes", human.Plural(int64(len(e.nodes)), "node")+" in the cluster, none is down", found)
+}
+
+// majorityRemedy returns the remedy for Raft groups that lack replicas. That is start only if some node
+// does not run.
+func (e *examination) majorityRemedy(start string) string {
+	sick := func(n examinedNode) bool { return n.seen.Disk != nodestate.Healthy }
+	stopped := func(n examinedNode) bool { return n.down != "" && !sick(n) && !n.visit.served() && !n.visit.starts() }
+	const lost = "if disks are lost, see `balsa cluster recover --help`"
+	switch leaderless := e.cluster.Leaderless > 0 || e.cluster.Controller < 0; {
+	case slices.ContainsFunc(e.nodes, stopped) && leaderless:
+		return start + "; " + lost
+	case slices.ContainsFunc(e.nodes, stopped):
+		return start
+	case leaderless:
+		return "all nodes run, so mend the other faults here, or read the nodes' logs; " + lost
+	}
+	return "all nodes run, so mend the other faults here, or wait until the replicas have caught up"
 }
 
 // judgeReleases finds upgrades that have not ended. They only warn: all releases serve clients.
@@ -83,7 +117,7 @@ func (e *examination) judgeReleases() []finding {
 	some := slices.ContainsFunc(slices.Collect(maps.Values(checkups)), tells)
 	for id, c := range checkups {
 		release := c.release
-		if some && !tells(c) { // no cluster has brokers of Kafka and of balsa
+		if some && !tells(c) && !c.withdrawn { // no cluster has brokers of Kafka and of balsa
 			release = "an earlier balsa"
 		}
 		if release != "" {
@@ -141,7 +175,8 @@ func (e *examination) judgeHealth() []finding {
 		return []finding{{Check: "health", Status: isUnknown, Text: "clocks, fsync times and descriptors: these brokers do not tell"}}
 	}
 	slices.SortFunc(all, func(a, b node) int { return int(a.id) - int(b.id) })
-	return slices.Concat(judgeClocks(all), judgeSyncs(all), judgeDescriptors(all), judgeLimits(all))
+	return slices.Concat(judgeClocks(all), judgeSyncs(all), judgeDescriptors(all),
+		judgeCertificates(all), judgeLimits(all))
 }
 
 // node is a node that tells its health.

@@ -11,6 +11,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
 )
 
@@ -80,6 +81,8 @@ func connectRemedy(address string, err error) string {
 	}
 	timeout, ok := errors.AsType[net.Error](err)
 	switch {
+	case errors.Is(err, kafkaerr.ErrIsolated):
+		return connect.UnavailableHint(err)
 	case errors.Is(err, connect.ErrSilent):
 		return "restart the process there: it hangs, or it is no broker"
 	case errors.Is(err, connect.ErrHungUp), errors.Is(err, connect.ErrNotKafka):
@@ -105,7 +108,7 @@ func (e *examination) judgeAdvertised() []finding {
 	var found []finding
 	alive := int64(0)
 	for _, n := range e.nodes {
-		if n.down != "" {
+		if n.down != "" || n.visit.starts() {
 			continue // judgeNodes reports it
 		}
 		alive++

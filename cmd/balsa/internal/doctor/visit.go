@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/client/operator"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/nodestate"
 	"balsa/protocol"
 	"balsa/protocol/queue"
 )
@@ -43,6 +45,9 @@ type examinedNode struct {
 	address string // that it advertises
 	down    string // why the cluster takes it for down; empty: it is alive
 	visit   *visit // at address
+
+	seen         nodestate.State
+	unregistered bool
 }
 
 // visit is what a client meets at an address.
@@ -64,6 +69,7 @@ type checkup struct {
 	release   string // such as "Kafka v4.1"; empty: unknown
 	balsa     bool
 	isolated  bool             // it has no contact with a majority of the cluster
+	withdrawn bool             // that is because of its disk
 	supported map[string]int16 // the highest levels of features
 	finalized map[string]int16 // the levels that the cluster uses
 
@@ -74,6 +80,9 @@ type checkup struct {
 
 // served says whether the client can use the address.
 func (v *visit) served() bool { return v.client != nil }
+
+// starts says whether the node at the address has said that it is starting.
+func (v *visit) starts() bool { return errors.Is(v.silent, kafkaerr.ErrIsolated) }
 
 // doctorHurry divides the time of a request. A doctor who waits for nodes that do not answer should
 // still be quick.
@@ -130,7 +139,9 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 	e.cluster = *health
 	var addresses []string
 	for _, node := range health.Nodes {
-		e.nodes = append(e.nodes, examinedNode{id: node.ID, address: node.Address, down: node.State})
+		e.nodes = append(e.nodes, examinedNode{
+			id: node.ID, address: node.Address, down: node.State, seen: node.Seen, unregistered: !node.Registered(),
+		})
 		addresses = append(addresses, node.Address)
 	}
 	for i, visit := range v.all(ctx, addresses) {
@@ -233,6 +244,10 @@ func (c *checkup) ask(ctx context.Context, broker *kgo.Broker) {
 	if answer, err := versions.RequestWith(ctx, broker); err == nil && answer.ErrorCode == 0 {
 		c.learnRelease(answer)
 		c.isolated = kafkaerr.IsUnconfirmed(&answer.UnknownTags)
+		c.withdrawn = kafkaerr.WhyUnavailable(&answer.UnknownTags) != ""
+	}
+	if c.withdrawn { // its answer might wait for its disk
+		return
 	}
 	request := kmsg.NewPtrDescribeLogDirsRequest()
 	request.Topics = []kmsg.DescribeLogDirsRequestTopic{}

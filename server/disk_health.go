@@ -1,0 +1,75 @@
+package server
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/nodestate"
+	"balsa/internal/timers"
+	"balsa/raft"
+	"balsa/server/internal/health"
+	"balsa/server/internal/membership"
+)
+
+// newMonitor returns the monitor of this node's disk.
+func (s *Server) newMonitor() *health.Monitor {
+	return health.New(health.Config{
+		FS:       s.platform.FS,
+		Dir:      s.config.DataDir,
+		Required: membership.RequiredFiles(),
+		Full:     s.storage.disk.WasFull,
+		Stalled:  s.host.Stalled,
+		Peers:    s.peers,
+		Brokers:  func() []raft.NodeID { return s.leaders.Brokers() },
+		Voters:   s.metadata.Voters,
+		Withdraw: s.withdraw,
+		Logger:   s.logger,
+	})
+}
+
+func (s *Server) diskCondition() nodestate.Condition { return s.storage.health.Of(s.node) }
+
+// withdraw takes this node out of service, or lets it return. The front ends refuse new requests by
+// themselves, but those under way may wait for the disk for ever.
+func (s *Server) withdraw(withdrawn bool) {
+	if s.host.Withdraw(withdrawn); withdrawn {
+		s.frontEnds.kafka.Disconnect()
+		s.frontEnds.sqs.Disconnect()
+	}
+}
+
+// unavailable returns the reason why this node serves no clients, apart from an isolation, or "".
+func (s *Server) unavailable() string {
+	switch {
+	case s.storage.health.Withdrawn():
+		return s.diskCondition().Problem(int32(s.node)) + ", so it serves no clients"
+	case s.isReady():
+		return ""
+	case s.Controller() == raft.NoNode:
+		return kafkaerr.AwaitsMajority
+	}
+	return "the node is starting: it catches up with its cluster, and opens its logs"
+}
+
+// silentStart is how long Kafka's clients may wait for a starting node that has no controller. With one
+// they wait for leaderWait longer.
+const silentStart = 3 * time.Second
+
+// refuseWhileStarting lets a node whose start takes long refuse clients, so that they try another node,
+// and commands learn the reason. The caller must call stop before it serves clients.
+func (s *Server) refuseWhileStarting(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		if timers.Sleep(ctx, silentStart) && (s.Controller() == raft.NoNode || timers.Sleep(ctx, leaderWait)) {
+			s.stage.refusing.Store(true)
+			s.serveKafka()
+		}
+	})
+	return func() {
+		cancel()
+		waiting.Wait()
+	}
+}

@@ -1,0 +1,55 @@
+package health
+
+import (
+	"time"
+
+	"balsa/internal/rules/nodestate"
+	"balsa/raft"
+	"balsa/server/peer"
+)
+
+const (
+	// A disk is slow if all its recent probes took slowLimit, and slowFactor times as long as the
+	// slowest recent probe of most other nodes.
+	slowLimit  = 100 * time.Millisecond
+	slowFactor = 10
+	// quickLimit is the longest recent probe of a node to which a broken one sends its clients. So no
+	// node withdraws if all share one struggling storage system.
+	quickLimit = hangLimit / 2
+)
+
+// report is a node's health as it tells it to the others.
+type report struct {
+	Condition nodestate.Condition `json:"condition,omitempty"`
+	Slowest   time.Duration       `json:"slowest_ns,omitempty"` // of the recent probes
+}
+
+// Fields implements peer.Message.
+func (r *report) Fields(f *peer.Fields) { f.JSON(r) }
+
+// isSlow compares this node's fastest recent probe with the reports of the others. A disk that was slow
+// stays so until the difference has halved, which keeps its leaderships from moving to and fro.
+func isSlow(fastest time.Duration, was bool, others map[raft.NodeID]report) bool {
+	if was {
+		fastest *= 2
+	}
+	faster := 0
+	for _, r := range others {
+		if !r.Condition.Broken() && r.Slowest > 0 && r.Slowest*slowFactor <= fastest {
+			faster++
+		}
+	}
+	return fastest >= slowLimit && 2*faster > len(others)
+}
+
+// shouldWithdraw decides whether a node leaves its groups and sends its clients away. That helps only if
+// a majority of the metadata's voters works. But a node that has lost files must acknowledge nothing.
+func shouldWithdraw(own nodestate.Condition, was bool, voters []raft.NodeID, others map[raft.NodeID]report) bool {
+	working := 0
+	for _, v := range voters {
+		if r, ok := others[v]; ok && !r.Condition.Broken() && (was || r.Slowest < quickLimit) {
+			working++
+		}
+	}
+	return own == nodestate.Lost || own.Broken() && 2*working > len(voters)
+}

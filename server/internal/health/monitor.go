@@ -1,0 +1,203 @@
+// Package health decides whether this node's disk works, and knows the verdicts of the other nodes.
+// Leadership, the front ends and all reports read this one state (docs/adr/0038-health.md).
+//
+// Only the probe touches the disk, so all methods answer while it hangs. They are safe for concurrent
+// use. Healthy nodes send no messages.
+package health
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"balsa/internal/rules/nodestate"
+	"balsa/internal/timers"
+	"balsa/log/vfs"
+	"balsa/raft"
+	"balsa/server/peer"
+)
+
+const (
+	checkInterval = 500 * time.Millisecond
+	probeInterval = time.Second
+	// aloneInterval replaces probeInterval on a single node, which has nobody to hand over to.
+	aloneInterval = 10 * time.Second
+	// reportAge is how long the report of another node is valid.
+	reportAge = 4 * time.Second
+)
+
+const healthService peer.Service[report, report] = peer.Health
+
+// Config configures a Monitor. All fields are required.
+type Config struct {
+	FS  vfs.FS
+	Dir string
+	// Required names the files and folders in Dir that a running node always has.
+	Required []string
+	Full     func() bool // producers are refused for lack of space
+	Stalled  func() bool // raft.Host.Stalled
+	Peers    *peer.Peers
+	Brokers  func() []raft.NodeID
+	Voters   func() []raft.NodeID // of the metadata
+	// Withdraw is called when Monitor.Withdrawn has changed. It must not touch the disk.
+	Withdraw func(withdrawn bool)
+	Logger   *slog.Logger
+}
+
+// Monitor watches the disk of one node.
+type Monitor struct {
+	config    Config
+	withdrawn atomic.Bool
+	overdue   bool // a write was overdue at the last check; only check uses it
+
+	mu        sync.Mutex // guards the fields below
+	probes    probes
+	condition nodestate.Condition
+	heard     map[raft.NodeID]heard
+}
+
+type heard struct {
+	report
+	at time.Time
+}
+
+// New returns a Monitor that answers the other nodes.
+func New(c Config) *Monitor {
+	m := &Monitor{config: c, heard: map[raft.NodeID]heard{}}
+	peer.Handle(c.Peers, healthService, func(_ context.Context, from raft.NodeID, r report) (report, error) {
+		m.record(from, r)
+		return m.report(), nil
+	})
+	return m
+}
+
+// Of returns the condition of a node's disk. It is Healthy for a node that has reported nothing lately.
+func (m *Monitor) Of(node raft.NodeID) nodestate.Condition {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if node == m.config.Peers.Node() {
+		return m.condition
+	}
+	if h := m.heard[node]; time.Since(h.at) < reportAge {
+		return h.Condition
+	}
+	return nodestate.Healthy
+}
+
+// Withdrawn reports whether this node has left its Raft groups, and sends its clients to other nodes.
+func (m *Monitor) Withdrawn() bool { return m.withdrawn.Load() }
+
+// Run probes and judges the disk until ctx ends.
+func (m *Monitor) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { timers.Every(ctx, checkInterval, func() { m.check(ctx) }) })
+	var succeeded time.Time
+	timers.Every(ctx, probeInterval, func() {
+		if (len(m.config.Brokers()) > 1 || time.Since(succeeded) >= aloneInterval) && m.probe() {
+			succeeded = time.Now()
+		}
+	})
+}
+
+// probe reports whether the disk has worked in time.
+func (m *Monitor) probe() bool {
+	m.mu.Lock()
+	m.probes.began = time.Now()
+	m.mu.Unlock()
+	err := probeDisk(m.config.FS, m.config.Dir, m.config.Required)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.probes.end(time.Now(), err)
+	return err == nil && m.probes.took[0] <= hangLimit
+}
+
+// check updates the condition, and tells the other nodes of a fault or its end.
+func (m *Monitor) check(ctx context.Context) {
+	m.mu.Lock()
+	p, was := m.probes, m.condition
+	m.mu.Unlock()
+	is := m.judge(&p, was)
+	m.mu.Lock()
+	m.condition = is
+	m.mu.Unlock()
+	switch {
+	case is == was, is == nodestate.Full && p.err == nil: // resources.Disk logs a lack of space
+	case is != nodestate.Healthy:
+		m.config.Logger.Error("the disk is unhealthy",
+			"condition", is, "dir", m.config.Dir, "err", p.err, "remedy", is.Remedy())
+	case was != nodestate.Full:
+		m.config.Logger.Info("the disk is healthy again", "dir", m.config.Dir)
+	}
+	if is != nodestate.Healthy || is != was || p.fastest() >= slowLimit {
+		m.exchange(ctx)
+		m.withdraw(shouldWithdraw(is, m.Withdrawn(), m.config.Voters(), m.others()))
+	}
+}
+
+func (m *Monitor) judge(p *probes, was nodestate.Condition) nodestate.Condition {
+	// Two checks must find an overdue write, because each write seems so just after a pause of the process.
+	overdue := p.pending(time.Now()) > hangLimit || m.config.Stalled()
+	hangs := overdue && m.overdue || was == nodestate.Hung && p.took[0] > hangLimit
+	m.overdue = overdue
+	switch failure := p.failure(); {
+	case failure.Broken():
+		return failure
+	case hangs:
+		return nodestate.Hung
+	case failure == nodestate.Full, m.config.Full():
+		return nodestate.Full
+	case isSlow(p.fastest(), was == nodestate.Slow, m.others()):
+		return nodestate.Slow
+	}
+	return nodestate.Healthy
+}
+
+func (m *Monitor) withdraw(withdrawn bool) {
+	if m.withdrawn.Swap(withdrawn) == withdrawn {
+		return
+	}
+	if m.config.Withdraw(withdrawn); withdrawn {
+		m.config.Logger.Warn("this node withdraws from the cluster because of its disk, and sends its clients away")
+	} else {
+		m.config.Logger.Info("this node returns to the cluster")
+	}
+}
+
+// exchange sends this node's report to all others, and records theirs.
+func (m *Monitor) exchange(ctx context.Context) {
+	record := func(node raft.NodeID, r report, err error) {
+		if err == nil || errors.Is(err, peer.ErrNoService) { // an earlier release counts as healthy
+			m.record(node, r)
+		}
+	}
+	peer.CallEach(ctx, m.config.Peers, m.config.Brokers(), healthService, m.report(), record)
+}
+
+func (m *Monitor) report() report {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return report{m.condition, m.probes.slowest(time.Now())}
+}
+
+func (m *Monitor) record(node raft.NodeID, r report) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.heard[node] = heard{r, time.Now()}
+}
+
+// others returns the valid reports of the other nodes.
+func (m *Monitor) others() map[raft.NodeID]report {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	reports := map[raft.NodeID]report{}
+	for node, h := range m.heard {
+		if time.Since(h.at) < reportAge {
+			reports[node] = h.report
+		}
+	}
+	return reports
+}

@@ -1,0 +1,98 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"balsa/internal/rules/nodestate"
+	"balsa/log/vfs"
+)
+
+// probeFile is the file in the data directory that probes overwrite.
+const probeFile = "disk-probe"
+
+const (
+	// hangLimit is how long a probe may take before the disk counts as hung.
+	hangLimit = 5 * time.Second
+	// failLimit is the number of failed probes in a row after which the disk counts as broken.
+	failLimit = 3
+	// probeWindow is the number of probes that show the disk's speed.
+	probeWindow = 4
+)
+
+// probeDisk checks that the required files exist, and writes and fsyncs one byte.
+func probeDisk(fsys vfs.FS, dir string, required []string) error {
+	for _, name := range required {
+		path := filepath.Join(dir, name)
+		if exists, err := fsys.Exists(path); err != nil {
+			return err
+		} else if !exists {
+			return fmt.Errorf("%s: %w", path, fs.ErrNotExist)
+		}
+	}
+	f, err := fsys.OpenFile(filepath.Join(dir, probeFile), true)
+	if err != nil {
+		return err
+	}
+	if _, err = f.WriteAt([]byte{'\n'}, 0); err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+// probes holds the results of the latest probes.
+type probes struct {
+	began    time.Time                  // of the probe under way; zero if there is none
+	took     [probeWindow]time.Duration // the latest first
+	failures int                        // in a row
+	err      error                      // of the last failure
+}
+
+// end records the result of the probe under way.
+func (p *probes) end(now time.Time, err error) {
+	copy(p.took[1:], p.took[:])
+	p.took[0], p.began = now.Sub(p.began), time.Time{}
+	switch {
+	case p.lost(): // files that come back may be other ones than those that are open
+	case err == nil:
+		p.failures, p.err = 0, nil
+	case !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE): // these are no faults of the disk
+		p.failures, p.err = p.failures+1, err
+	}
+}
+
+func (p *probes) lost() bool { return errors.Is(p.err, fs.ErrNotExist) }
+
+// pending returns the age of the probe under way, or 0.
+func (p *probes) pending(now time.Time) time.Duration {
+	if p.began.IsZero() {
+		return 0
+	}
+	return now.Sub(p.began)
+}
+
+func (p *probes) fastest() time.Duration { return slices.Min(p.took[:]) }
+
+func (p *probes) slowest(now time.Time) time.Duration {
+	return max(slices.Max(p.took[:]), p.pending(now))
+}
+
+// failure returns the condition that the errors show.
+func (p *probes) failure() nodestate.Condition {
+	switch {
+	case p.lost():
+		return nodestate.Lost
+	case p.failures < failLimit:
+		return nodestate.Healthy
+	case errors.Is(p.err, syscall.ENOSPC), errors.Is(p.err, syscall.EDQUOT):
+		return nodestate.Full
+	case errors.Is(p.err, syscall.EROFS), errors.Is(p.err, fs.ErrPermission):
+		return nodestate.ReadOnly
+	}
+	return nodestate.Failing
+}
