@@ -40,7 +40,7 @@ func (g *Group) admitLearner(ctx context.Context, node NodeID, incarnation uint6
 // admitDirectory makes sure that this node's roster has the directory at the other end of s. Only the
 // metadata group admits a new one.
 func (g *Group) admitDirectory(ctx context.Context, s *session) error {
-	index := g.CommitIndex() // read first: a later admission must get a higher index
+	term, index := g.Leadership().Epoch, g.CommitIndex() // read first: a later admission must get higher ones
 	theirs, err := s.exchangeRosters(ctx)
 	switch {
 	case err != nil:
@@ -54,7 +54,7 @@ func (g *Group) admitDirectory(ctx context.Context, s *session) error {
 	if _, _, err := g.proven(ctx); err != nil {
 		return err
 	}
-	return g.host.mergeRoster(rosterEntries{g.host.nodeOf(&s.hello): {index: uint64(index), id: theirs.id}})
+	return g.host.mergeRoster(rosterEntries{g.host.nodeOf(&s.hello): {uint64(term), uint64(index), theirs.id}})
 }
 
 // clusterCheck is how often awaitCluster looks for the cluster's id.
@@ -65,7 +65,7 @@ const clusterCheck = 5 * time.Millisecond
 func (h *Host) awaitCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	for h.learnsCluster && h.cluster() == "" {
+	for h.lacksCluster() {
 		if !timers.Sleep(ctx, clusterCheck) {
 			return fmt.Errorf("node %d has not received the cluster's id yet", h.node)
 		}

@@ -144,9 +144,9 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 			if h.lastAnswer.longAgo(beatParts * timing.frameEvery()) {
 				wg.Go(func() { h.probe(ctx, s) })
 			}
-			if s.lacksRoster() && len(s.sharing) == 0 {
+			if s.isStale() {
 				// Heartbeats carry no entries, so they do not wait for the peer's fsync.
-				wg.Go(func() { _ = s.shareRoster(ctx) }) // after a failure the next round tries again
+				wg.Go(func() { s.refresh(ctx) })
 			}
 			pause = timing.frameEvery()
 		}

@@ -73,6 +73,7 @@ type Host struct {
 	cutTime      atomic.Int64 // see PlanCut, in ns since 1970; 0: none
 	stable       *stableDB
 	roster       *rosterStore
+	stamps       stampStore
 	pool         buffers
 	answers      sync.Pool // empty channels for answers of the library
 	events       leadershipEvents
@@ -130,6 +131,9 @@ func NewHost(c HostConfig) (*Host, error) {
 	if h.incarnation, err = newIncarnation(); err != nil {
 		return nil, errors.Join(err, stable.Close())
 	}
+	if err := h.openStamps(); err != nil {
+		return nil, errors.Join(err, stable.Close())
+	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.events.init(h)
 	h.services[preVoteService] = h.servePreVote
@@ -140,6 +144,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	h.running.Go(func() { h.seekLeaders(h.ctx) })
 	if h.listener != nil {
 		h.running.Go(h.accept)
+		h.running.Go(func() { h.keepStamps(h.ctx) })
 	}
 	return h, nil
 }

@@ -20,10 +20,13 @@ func Introduce(ctx context.Context, nc net.Conn, node NodeID, service uint8, pay
 	if err := nc.SetDeadline(deadline); err != nil {
 		return NoNode, nil, err
 	}
+	giveUp := func() { _ = nc.SetDeadline(time.Now()) }
+	defer context.AfterFunc(ctx, giveUp)()
+	greeting := time.AfterFunc(greetTimeout, giveUp)
 	var pool buffers
 	c := newConn(nc, &pool)
 	who, err := c.greet(hello{from: node, to: NoNode, class: classControl, incarnation: anonymous})
-	if err != nil {
+	if greeting.Stop(); err != nil {
 		return NoNode, nil, fmt.Errorf("greet %s: %w", nc.RemoteAddr(), err)
 	}
 	if err := c.write(frameCall, 1, append([]byte{service}, payload...), nil); err != nil {
@@ -34,8 +37,8 @@ func Introduce(ctx context.Context, nc net.Conn, node NodeID, service uint8, pay
 }
 
 // maxFirstAnswer bounds what a node that was only just dialled can make this one read: its hello,
-// or its answer to a request to join, which has the addresses of all brokers.
-const maxFirstAnswer = 4 << 20
+// its answer to a request to join, or the plan of a recovery, which can name all partitions.
+const maxFirstAnswer = 32 << 20
 
 // greet sends the first frame of a connection, and returns the hello of the other node.
 func (c *conn) greet(h hello) (hello, error) {

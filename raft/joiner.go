@@ -108,7 +108,7 @@ func (g *Group) admit(incarnation uint64, a admission) error {
 		return fmt.Errorf("the admission is for incarnation %016x of the replica, but this is %016x", incarnation, j.incarnation)
 	}
 	if g.id == MetadataGroup {
-		if err := g.host.roster.admit(uint64(a.index)); err != nil {
+		if err := g.host.roster.admit(a.term, uint64(a.index)); err != nil {
 			return err
 		}
 	}
@@ -123,6 +123,7 @@ func (g *Group) admit(incarnation uint64, a admission) error {
 type votingGuard struct {
 	hraft.StableStore
 	joiner *joiner
+	stamps *stampStore // learns of votes
 }
 
 // Set implements hraft.StableStore.
@@ -130,6 +131,7 @@ func (v votingGuard) Set(key, value []byte) error {
 	if string(key) == string(lastVoteCand) && v.joiner.joining.Load() {
 		return errJoining
 	}
+	defer v.stamps.noteWrite()
 	return v.StableStore.Set(key, value)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"sync"
 
@@ -26,8 +27,9 @@ const retainedSnapshots = 2
 // Metadata is the replica of the cluster-metadata group.
 type Metadata struct {
 	*Group
-	bolt    *raftboltdb.BoltStore // its log, term and vote
-	trimmer *trimmer
+	bolt      *raftboltdb.BoltStore // its log, term and vote
+	snapshots hraft.SnapshotStore
+	trimmer   *trimmer
 }
 
 // OpenMetadata starts the node's replica of the cluster-metadata group. The group is small, so it
@@ -67,6 +69,7 @@ func (h *Host) startMetadata(m *Metadata, dir string, members []NodeID) error {
 	if err != nil {
 		return fmt.Errorf("open metadata snapshots: %w", err)
 	}
+	m.snapshots = snaps
 	conf := h.timing.config(true)
 	conf.LocalID, conf.Logger = hraft.ServerID(h.node.server()), logger
 	exists, err := hraft.HasExistingState(m.bolt, m.bolt, snaps)
@@ -93,7 +96,16 @@ func (h *Host) startMetadata(m *Metadata, dir string, members []NodeID) error {
 	if err := h.roster.advance(state); err != nil {
 		return err
 	}
+	h.weighEvidence() // peers may have connected already
 	return h.startGroup(m.Group, conf, &metadataLog{m.bolt, m.Group, m.trimmer}, m.bolt, snaps)
+}
+
+// DropMetadata deletes the log and the snapshots in a directory of OpenMetadata, and leaves an empty log.
+func DropMetadata(dir string) error {
+	if err := os.RemoveAll(filepath.Join(dir, "snapshots")); err != nil { // the name is the library's
+		return err
+	}
+	return errors.Join(os.Truncate(filepath.Join(dir, MetadataFile), 0), syncNames(dir))
 }
 
 // MetadataVoters is the number of brokers that vote on the metadata. Five can lose two.

@@ -46,6 +46,9 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 	if err := g.joiner.load(stable); err != nil {
 		return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 	}
+	if stable.has(outdatedKey) {
+		return nil, fmt.Errorf("open raft group %s: %w", c.ID, ErrOutdated)
+	}
 	if c.Seeded && !stable.used() {
 		if err := stable.SetUint64(currentTerm, uint64(c.Log.LastEpoch())); err != nil {
 			return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
@@ -122,6 +125,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 func (h *Host) afterAppend(notify func(bytes int64)) func(bytes int64) {
 	observe := h.quiet.observer()
 	return func(bytes int64) {
+		h.stamps.noteWrite()
 		observe(bytes) // also without records: the workers of a queue wait for such entries
 		if bytes == 0 {
 			return
@@ -170,7 +174,8 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 		g.trans.cancel()
 		return fmt.Errorf("start raft group %s: %w", g.id, err)
 	}
-	r, err := hraft.NewRaft(conf, g.fsm, logs, votingGuard{ballotStore{terms, &g.ballot}, &g.joiner}, snaps, g.trans)
+	votes := votingGuard{ballotStore{terms, &g.ballot}, &g.joiner, &h.stamps}
+	r, err := hraft.NewRaft(conf, g.fsm, logs, votes, snaps, g.trans)
 	if err != nil {
 		g.trans.cancel()
 		return fmt.Errorf("start raft group %s: %w", g.id, err)

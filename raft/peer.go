@@ -39,12 +39,16 @@ type session struct {
 	window congestionWindow
 
 	shared  atomic.Pointer[roster] // this node's roster at the last exchange
-	sharing chan struct{}          // holds a token while shareRoster exchanges
+	stamped atomic.Uint64          // the count of its stamp at that time
+	sharing chan struct{}          // holds a token during an exchange
 }
 
 // request sends a request over the connection of a class, after any change of this node's roster.
 func (s *session) request(ctx context.Context, class int, typ frameType, body []byte, records *log.Slice,
 ) ([]byte, error) {
+	if err := s.host.checkMemory(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
 	if err := s.shareRoster(ctx); err != nil {
 		return nil, err
 	}

@@ -48,45 +48,47 @@ func (n clusterNode) compare(other clusterNode) int {
 	return cmp.Or(cmp.Compare(n.cluster, other.cluster), cmp.Compare(n.node, other.node))
 }
 
-// rosterEntry is a directory that has joined the cluster.
-type rosterEntry struct {
-	index uint64 // of the metadata log at its admission
-	id    directoryID
+func (n *clusterNode) fields(f *wire.Fields) {
+	f.Str(&n.cluster)
+	wire.Fixed32(f, &n.node)
 }
 
-// replaces reports whether e joined later than other. The ids only break a tie.
+// rosterEntry is a directory that has joined the cluster.
+type rosterEntry struct {
+	term, index uint64 // of the metadata log at its admission
+	id          directoryID
+}
+
+// replaces reports whether e joined later than other. The term comes first, because a recovery
+// may shorten the log. The ids only break a tie.
 func (e rosterEntry) replaces(other rosterEntry) bool {
-	return cmp.Or(cmp.Compare(e.index, other.index), cmp.Compare(e.id, other.id)) > 0
+	return cmp.Or(cmp.Compare(e.term, other.term), cmp.Compare(e.index, other.index), cmp.Compare(e.id, other.id)) > 0
 }
 
 const (
-	rosterVersion  = 1
-	rosterEntryLen = 1 + 4 + 8 + 8 // without the cluster's id
-	// maxRosterLen bounds an encoded roster. It is enough for 6,000 node ids.
+	rosterVersion  = 2
+	rosterEntryLen = 1 + 4 + 8 + 8 // without the cluster's id and the term
+	// maxRosterLen bounds an encoded roster. It is enough for 5,000 node ids.
 	maxRosterLen = 256 << 10
 )
 
 // Fields implements wire.Message.
 func (r *roster) Fields(f *wire.Fields) {
-	f.Version(rosterVersion)
+	version := uint8(rosterVersion)
+	if wire.Byte(f, &version); version < 1 || version > rosterVersion {
+		f.Fail(fmt.Errorf("unknown version %d of a roster", version))
+	}
 	wire.Fixed64(f, &r.id)
 	if wire.Byte(f, &r.state); r.state > directoryMember {
 		f.Fail(fmt.Errorf("unknown state %d of a data directory", r.state))
 	}
 	wire.Map(f, &r.joined, rosterEntryLen, clusterNode.compare, func(n *clusterNode, e *rosterEntry) {
-		f.Str(&n.cluster)
-		wire.Fixed32(f, &n.node)
+		if n.fields(f); version > 1 {
+			wire.Uint(f, &e.term)
+		}
 		wire.Fixed64(f, &e.index)
 		wire.Fixed64(f, &e.id)
 	})
-}
-
-func decodeRoster(body []byte) (*roster, error) {
-	if len(body) > maxRosterLen {
-		return nil, fmt.Errorf("%w: roster of %d bytes", errFrame, len(body))
-	}
-	r := &roster{}
-	return r, decodeBody(body, r)
 }
 
 // withEntries returns a roster with the later entry of each node.
@@ -114,6 +116,14 @@ func (r *roster) withState(state directoryState) *roster {
 	return &roster{id: r.id, state: state, joined: r.joined}
 }
 
+// givenUpError is ErrReplaced for a node that has no other directory yet.
+type givenUpError struct{}
+
+func (givenUpError) Error() string {
+	return "`balsa cluster recover` has given its data directory up as lost"
+}
+func (givenUpError) Unwrap() error { return ErrReplaced }
+
 // check returns an error if a node must be refused. theirs is that node's roster, or nil if its
 // release has none.
 func (r *roster) check(n clusterNode, theirs *roster) error {
@@ -123,6 +133,8 @@ func (r *roster) check(n clusterNode, theirs *roster) error {
 	case theirs == nil:
 		return fmt.Errorf("node %d joined the cluster with a later release than it runs now: "+
 			"stop this process if its machine was replaced, or else upgrade it", n.node)
+	case theirs.state == directoryMember && e.id == noDirectory:
+		return fmt.Errorf("node %d: %w", n.node, givenUpError{})
 	case theirs.state == directoryMember && theirs.id != e.id:
 		return fmt.Errorf("node %d: %w", n.node, ErrReplaced)
 	}

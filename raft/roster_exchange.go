@@ -3,6 +3,7 @@ package raft
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"balsa/internal/wire"
@@ -10,7 +11,31 @@ import (
 
 // Two nodes exchange their rosters after the hello of each connection. They do so again before the
 // first request that follows a change. So a node never gets an entry of a log before it has stored
-// the roster that the entry's author had.
+// the roster that the entry's author had. The stamps travel with each roster, and no request waits for them.
+
+// rosterFrame is the body of frameRoster, in both directions.
+type rosterFrame struct {
+	*roster
+	stamps stamps
+}
+
+const maxRosterFrame = maxRosterLen + maxStampsLen
+
+// Fields implements wire.Message.
+func (r *rosterFrame) Fields(f *wire.Fields) {
+	if r.roster.Fields(f); !f.Reading() || f.More() {
+		r.stamps.Fields(f)
+	}
+}
+
+func decodeRoster(body []byte) (rosterFrame, error) {
+	r := rosterFrame{roster: &roster{}}
+	if len(body) > maxRosterFrame {
+		return r, fmt.Errorf("%w: roster of %d bytes", errFrame, len(body))
+	}
+	err := decodeBody(body, &r)
+	return r, err
+}
 
 // greeting is the result of the first frames of a connection.
 type greeting struct {
@@ -32,7 +57,7 @@ func (h *Host) acceptDirectory(peer hello, theirs *roster) (greeting, error) {
 	if theirs != nil {
 		g.directory = theirs.id
 	}
-	return g, cmp.Or(h.roster.checkSelf(), own.check(n, theirs))
+	return g, cmp.Or(h.Refusal(), own.check(n, theirs))
 }
 
 // checkDirectories returns an error if either end's directory was replaced after a greeting.
@@ -41,19 +66,35 @@ func (h *Host) checkDirectories(g *greeting) error {
 	if g.incarnation != anonymous && e != g.entry && e.id != g.directory {
 		return fmt.Errorf("node %d: %w", g.from, ErrReplaced)
 	}
-	return h.roster.checkSelf()
+	return h.Refusal()
 }
 
+// Refusal returns the reason why this node's directory is refused, or nil. It wraps ErrReplaced or ErrForgot.
+func (h *Host) Refusal() error { return cmp.Or(h.roster.checkSelf(), h.checkMemory()) }
+
 // receiveRoster merges the roster in a frame into this node's, and returns it.
-func (h *Host) receiveRoster(body []byte) (*roster, error) {
+func (h *Host) receiveRoster(peer *hello, body []byte) (*roster, error) {
 	theirs, err := decodeRoster(body)
 	if err != nil {
 		return nil, err
 	}
-	return theirs, h.mergeRoster(theirs.joined)
+	return theirs.roster, h.mergeFrame(peer, theirs)
 }
 
-func (h *Host) encodedRoster() []byte { return wire.Append(nil, h.roster.current.Load()) }
+func (h *Host) mergeFrame(peer *hello, theirs rosterFrame) error {
+	n := h.nodeOf(peer)
+	if err := h.mergeRoster(theirs.joined); err != nil {
+		return err
+	}
+	if replaced := h.roster.current.Load().check(n, theirs.roster) != nil; replaced {
+		return nil // its stamps may be those of an abandoned history
+	}
+	return h.mergeStamps(n, theirs.stamps)
+}
+
+func (h *Host) encodedRoster() []byte {
+	return wire.Append(nil, &rosterFrame{h.roster.current.Load(), h.stampsToSend()})
+}
 
 // greetRoster is the caller's side of the first exchange on a connection.
 func (h *Host) greetRoster(c *conn, answer hello) (greeting, error) {
@@ -64,7 +105,7 @@ func (h *Host) greetRoster(c *conn, answer hello) (greeting, error) {
 	if err != nil {
 		return greeting{}, err
 	}
-	theirs, err := h.receiveRoster(body)
+	theirs, err := h.receiveRoster(&answer, body)
 	if err != nil {
 		return greeting{}, err
 	}
@@ -92,34 +133,53 @@ func (s *session) shareRoster(ctx context.Context) error {
 	return err
 }
 
+// isStale reports whether the session needs an exchange, and has none under way.
+func (s *session) isStale() bool {
+	return (s.lacksRoster() || s.stamped.Load() != s.host.ownStamp().count) && len(s.sharing) == 0
+}
+
+// refresh makes an exchange, unless one is under way. After a failure the session stays stale.
+func (s *session) refresh(ctx context.Context) {
+	select {
+	case s.sharing <- struct{}{}:
+		_, _ = s.exchangeRosters(ctx)
+		<-s.sharing
+	default:
+	}
+}
+
 // exchangeRosters returns the peer's roster, or nil if its release has none. It ends the session if
 // this node's roster shows either directory as replaced.
 func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err error) {
 	h, control := s.host, s.conns[classControl]
-	own := h.roster.current.Load()
+	own, stamped := h.roster.current.Load(), h.ownStamp().count
 	if err := h.checkDirectories(&s.greeting); err != nil {
 		control.close()
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	if s.acceptsRoster {
-		body, err := control.request(ctx, frameRoster, wire.Append(nil, own), nil)
+		body, err := control.request(ctx, frameRoster, h.encodedRoster(), nil)
 		if err != nil {
 			return nil, err
 		}
 		defer h.pool.Put(body)
-		if theirs, err = h.receiveRoster(body); err != nil {
+		if theirs, err = h.receiveRoster(&s.hello, body); errors.Is(cmp.Or(err, h.checkMemory()), ErrForgot) {
+			control.close()
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
 	s.shared.Store(own)
+	s.stamped.Store(stamped)
 	return theirs, nil
 }
 
-// greetRoster is the listener's side of the first exchange on a connection. A replaced caller gets
+// greetRoster is the listener's side of the first exchange on a connection. A refused caller gets
 // the roster too, because that tells it to end.
 func (in *inbound) greetRoster() error {
 	h := in.host
-	f, err := readFrame(in.nc, &h.pool, maxRosterLen)
+	f, err := readFrame(in.nc, &h.pool, maxRosterFrame)
 	if err != nil {
 		return fmt.Errorf("read roster: %w", err)
 	}
@@ -132,10 +192,11 @@ func (in *inbound) greetRoster() error {
 	}
 	// A copy of the cluster has its own history, so its roster must not be merged.
 	if err = h.checkSingle(in.caller.hello); err == nil {
-		err = h.mergeRoster(theirs.joined)
+		err = h.mergeFrame(&in.caller.hello, theirs)
 	}
 	var refusal error
-	if in.caller, refusal = h.acceptDirectory(in.caller.hello, theirs); refusal != nil {
+	in.caller, refusal = h.acceptDirectory(in.caller.hello, theirs.roster)
+	if refusal != nil || errors.Is(err, ErrForgot) {
 		in.respond(f, h.encodedRoster(), nil)
 		return cmp.Or(err, refusal)
 	}
@@ -145,6 +206,9 @@ func (in *inbound) greetRoster() error {
 
 // roster answers a later exchange.
 func (in *inbound) roster(f frame) {
-	_, err := in.host.receiveRoster(f.body)
+	_, err := in.host.receiveRoster(&in.caller.hello, f.body)
+	if errors.Is(err, ErrForgot) {
+		err = nil // the stamps in the answer tell it
+	}
 	in.respond(f, in.host.encodedRoster(), err)
 }

@@ -10,15 +10,36 @@ import (
 	"balsa/internal/wire"
 )
 
-// ErrReplaced means that a node has joined the cluster with another data directory. The cluster
-// refuses the earlier directory for good.
+// ErrReplaced means that a node has joined the cluster with another data directory, or that an
+// operator has declared it lost. The cluster refuses the earlier directory for good.
 var ErrReplaced = errors.New("its data directory was replaced by another")
 
-// The roster is in the term store. It has its own bucket, which earlier releases ignore.
+// The roster and the stamps are in the term store. They have their own bucket, which earlier releases ignore.
 var (
 	rosterBucket = []byte("directory")
 	rosterKey    = []byte("roster")
 )
+
+// readDirectory decodes a key of rosterBucket. It leaves m unchanged if there is no such key.
+func (d *stableDB) readDirectory(key []byte, m wire.Message) error {
+	return d.db.View(func(tx *bbolt.Tx) error {
+		if b := tx.Bucket(rosterBucket); b != nil && b.Get(key) != nil {
+			return wire.Decode(b.Get(key), m)
+		}
+		return nil
+	})
+}
+
+// writeDirectory stores a key of rosterBucket durably.
+func (d *stableDB) writeDirectory(key, value []byte) error {
+	return d.change(func(groups *bbolt.Bucket) error {
+		b, err := groups.Tx().CreateBucketIfNotExists(rosterBucket)
+		if err != nil {
+			return err
+		}
+		return b.Put(key, value)
+	})
+}
 
 // rosterStore holds this node's roster. A change is durable before it is visible.
 type rosterStore struct {
@@ -38,13 +59,7 @@ func openRosterStore(self func() clusterNode, stable *stableDB) (*rosterStore, e
 		return nil, err
 	}
 	r := &roster{id: directoryID(id), state: directoryUnopened}
-	err = stable.db.View(func(tx *bbolt.Tx) error {
-		if b := tx.Bucket(rosterBucket); b != nil {
-			return wire.Decode(b.Get(rosterKey), r)
-		}
-		return nil
-	})
-	if err != nil {
+	if err := stable.readDirectory(rosterKey, r); err != nil {
 		return nil, fmt.Errorf("read the roster from the term store: %w", err)
 	}
 	s := &rosterStore{
@@ -77,14 +92,7 @@ func (s *rosterStore) change(f func(*roster) *roster) error {
 	if len(encoded) > maxRosterLen {
 		return fmt.Errorf("the roster has no room for %d node ids: reuse that of a removed node", len(next.joined))
 	}
-	err := s.stable.change(func(groups *bbolt.Bucket) error {
-		b, err := groups.Tx().CreateBucketIfNotExists(rosterBucket)
-		if err != nil {
-			return err
-		}
-		return b.Put(rosterKey, encoded)
-	})
-	if err != nil {
+	if err := s.stable.writeDirectory(rosterKey, encoded); err != nil {
 		return fmt.Errorf("write the roster to the term store: %w", err)
 	}
 	s.publish(next)
@@ -119,11 +127,12 @@ func (s *rosterStore) advance(state directoryState) error {
 
 // admit makes this node's directory a member, because the metadata group has admitted it at index.
 // The leader has made the directory's entry already, unless its release has no roster.
-func (s *rosterStore) admit(index uint64) error {
+func (s *rosterStore) admit(term, index uint64) error {
 	self := s.self()
 	err := s.change(func(r *roster) *roster {
-		if e := r.joined[self]; r.state != directoryMember && e.id != r.id && e.index < index {
-			r = r.withEntries(rosterEntries{self: {index: index, id: r.id}})
+		e, admission := r.joined[self], rosterEntry{term: term, index: index}
+		if r.state != directoryMember && e.id != r.id && admission.replaces(e) {
+			r = r.withEntries(rosterEntries{self: {term, index, r.id}})
 		}
 		return r.withState(directoryMember)
 	})

@@ -284,10 +284,10 @@ func TestAdmissionByALeaderWithoutARoster(t *testing.T) {
 		if err := h.mergeRoster(rosterEntries{{node: 1}: {index: 5, id: 2}}); err != nil {
 			t.Fatal(err)
 		}
-		if err := h.roster.admit(index); !errors.Is(err, want) {
+		if err := h.roster.admit(0, index); !errors.Is(err, want) {
 			t.Errorf("admitted at %d, and another directory at 5: %v, want %v", index, err, want)
 		}
-		if err := h.roster.admit(9); !errors.Is(err, want) {
+		if err := h.roster.admit(0, 9); !errors.Is(err, want) {
 			t.Errorf("admitted again after %d: %v, want %v", index, err, want)
 		}
 	}
@@ -316,12 +316,13 @@ func TestEntriesOfAnotherClusterReplaceNobody(t *testing.T) {
 }
 
 func TestRosterHasALimit(t *testing.T) {
-	const most = (maxRosterLen - 12) / rosterEntryLen // 12 bytes precede the entries
+	const most = (maxRosterLen - 12) / (rosterEntryLen + 1) // 12 bytes precede the entries
 	h, entries := &Host{roster: openTestRoster(t)}, rosterEntries{}
 	for node := range NodeID(most) {
 		entries[clusterNode{node: node}] = rosterEntry{index: 1, id: 1}
 	}
-	if _, err := h.receiveRoster(wire.Append(nil, &roster{joined: entries})); err != nil {
+	theirs, err := decodeRoster(wire.Append(nil, &roster{joined: entries}))
+	if err = errors.Join(err, h.mergeRoster(theirs.joined)); err != nil {
 		t.Errorf("at the limit: %v", err)
 	}
 	if h.mergeRoster(rosterEntries{{node: most}: {index: 1, id: 1}}) == nil {

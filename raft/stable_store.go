@@ -199,6 +199,11 @@ func (s *stableStore) used() bool {
 	return len(s.values) > 0
 }
 
+func (s *stableStore) has(key []byte) bool {
+	_, err := s.Get(key)
+	return err == nil
+}
+
 // unset deletes a key durably.
 func (s *stableStore) unset(key []byte) error {
 	err := s.db.change(func(b *bbolt.Bucket) error { return b.Delete(append(bytes.Clone(s.prefix), key...)) })

@@ -54,6 +54,7 @@ func (s *Server) open() error {
 	}
 	s.storage.health = s.newMonitor()
 	s.watchBrokers(leaders)
+	s.openRecovery()
 	s.lastHour = s.newHistory()
 	if err := s.openKafka(); err != nil {
 		return err

@@ -8,15 +8,27 @@ import (
 	"balsa/raft"
 )
 
-// watchReplaced returns an error when the node learns that its data directory was replaced, and nil
-// when ctx ends.
-func (s *Server) watchReplaced(ctx context.Context) error {
+// watchDirectory returns an error when the cluster refuses the data directory, and nil when ctx ends.
+func (s *Server) watchDirectory(ctx context.Context) error {
 	select {
 	case <-s.host.Replaced():
-		return s.explainReplaced(fmt.Errorf("node %d: %w", s.node, raft.ErrReplaced))
+	case <-s.host.Forgot():
 	case <-ctx.Done():
 		return nil
 	}
+	s.withdraw(true)
+	return s.explainReplaced(s.host.Refusal())
+}
+
+// prepareRejoin makes the next start that of a joiner, if the result of watchDirectory asks for it.
+func (s *Server) prepareRejoin(refusal error) error {
+	if !errors.Is(refusal, raft.ErrForgot) {
+		return refusal
+	}
+	if err := s.members.NoteForgotten(); err != nil {
+		return fmt.Errorf("%s, and cannot be prepared to join again: %w", refusal.Error(), err)
+	}
+	return fmt.Errorf("%w: at its next start the other nodes rebuild it", refusal)
 }
 
 // runController registers this broker once its data directory is a member. The broker founds the
@@ -34,6 +46,6 @@ func (s *Server) explainReplaced(err error) error {
 	if !errors.Is(err, raft.ErrReplaced) {
 		return err
 	}
-	return fmt.Errorf("%w, so the cluster refuses %s for good. If the other node %d is in use, disable balsa here. "+
+	return fmt.Errorf("%w, so the cluster refuses %s for good. If another node %d is in use, disable balsa here. "+
 		"Otherwise move this directory away, and start with --join", err, s.config.DataDir, s.node)
 }

@@ -26,6 +26,7 @@ type stages struct {
 	initial    Initial       // set before Run
 	mistake    error         // in initial; set before hasInitial is closed
 	opened     func()        // tells the other nodes that the replicas are open, see raft.Host.Opening
+	joined     chan struct{} // closed when the broker is registered, and has opened its replicas
 	hasAdmin   chan struct{} // closed when createAdmin has ended
 	hasInitial chan struct{} // closed when createInitial has ended
 	ready      chan struct{} // closed when the broker serves clients
@@ -35,7 +36,7 @@ type stages struct {
 
 // Run serves clients until ctx ends. Then it hands leaderships over, answers the requests that it
 // has received, and closes the logs. It returns nil after a clean stop. It releases all resources
-// in any case.
+// in any case. After raft.ErrForgot, run a new Server with the same settings: it joins the cluster again.
 func (s *Server) Run(ctx context.Context) error {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
@@ -68,14 +69,14 @@ func (s *Server) Run(ctx context.Context) error {
 	serving, refuse := context.WithCancel(ctx)
 	defer refuse()
 	asked := make(chan struct{})
-	var foreign, replaced error // read after wg.Wait
+	var foreign, refusal error // read after wg.Wait
 	wg.Go(func() {
 		if foreign = s.members.WatchCluster(background, asked); foreign != nil {
 			refuse()
 		}
 	})
 	wg.Go(func() {
-		replaced = s.watchReplaced(background)
+		refusal = s.watchDirectory(background)
 		refuse()
 	})
 	err := s.serve(serving, background, asked)
@@ -93,7 +94,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.host.Drain()
 	s.stopAMQP(grace)
 	s.archive.PrepareStop(grace)
-	if !errors.Is(context.Cause(ctx), ErrClusterStops) {
+	if !errors.Is(context.Cause(ctx), ErrClusterStops) && s.host.Refusal() == nil {
 		s.leaders.HandOver(grace)
 	}
 	if drainErr := s.frontEnds.kafka.Shutdown(grace); drainErr != nil {
@@ -105,7 +106,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	stop()
 	wg.Wait()
-	err = errors.Join(err, foreign, replaced, s.Close())
+	err = errors.Join(err, foreign, s.prepareRejoin(refusal), s.Close())
 	s.logger.Info("stopped")
 	return err
 }
@@ -138,6 +139,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	if err := s.members.FinishJoining(); err != nil {
 		return err
 	}
+	close(s.stage.joined)
 	s.leaders.Learn(starting, leaderWait)
 	if err := s.archive.AwaitStart(starting, leaderWait); err != nil {
 		return err

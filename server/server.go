@@ -123,7 +123,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	}
 	s.frontEnds.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
 	s.frontEnds.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
-	s.frontEnds.failed = make(chan error, 1)
+	s.stage.joined, s.frontEnds.failed = make(chan struct{}), make(chan error, 1)
 	s.machine.Observe(s.guard.logins)
 	s.scheduler = s.newScheduler()
 	if err := s.open(); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/recovercmd"
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/timers"
@@ -21,6 +22,7 @@ type clusterCmd struct {
 	Drain     clusterDrainCmd     `cmd:"" help:"Move everything off nodes."`
 	Demote    clusterDemoteCmd    `cmd:"" help:"Take the leaderships off a node, for maintenance."`
 	Remove    clusterRemoveCmd    `cmd:"" help:"Take a drained node out of the cluster."`
+	Recover   recovercmd.Cmd      `cmd:"" help:"Go on with the surviving disks after a majority is lost."`
 	Invite    clusterInviteCmd    `cmd:"" help:"Print a token with which nodes join a secure cluster."`
 	Rebalance clusterRebalanceCmd `cmd:"" help:"Spread replicas and leaders evenly over the nodes."`
 }

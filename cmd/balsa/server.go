@@ -23,6 +23,7 @@ import (
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/internal/archive/store"
 	"balsa/log/vfs"
+	"balsa/raft"
 	"balsa/server"
 	"balsa/server/config"
 )
@@ -123,13 +124,26 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 	if err := enroll(ctx, &cfg, logger); err != nil {
 		return err
 	}
+	defer context.AfterFunc(ctx, func() { daemon.TellSystemd(daemon.ServiceStops, logger) })()
+	for {
+		if err := serve(ctx, std, cfg, initial, logger); !errors.Is(err, raft.ErrForgot) || ctx.Err() != nil {
+			return err
+		}
+		logger.Warn("starting again as a joiner", "reason", raft.ErrForgot)
+	}
+}
+
+// serve runs one server until it ends.
+func serve(ctx context.Context, std *cli.Streams, cfg config.Config, initial *initialConfig, logger *slog.Logger,
+) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	srv, err := server.New(cfg, logger)
 	if err != nil {
 		return startError(cfg, err)
 	}
 	srv.Version, _ = builtFrom()
 	srv.StartWith(initial.Initial)
-	defer context.AfterFunc(ctx, func() { daemon.TellSystemd(daemon.ServiceStops, logger) })()
 	fresh := begun(cfg, std.Err, logger)
 	if fresh != nil {
 		fresh.invite()

@@ -14,24 +14,29 @@ func (s *State) Reconcile(judge verdict.Judge, end verdict.End) {
 		transactionEnded{producerID: id, epoch: p.epoch, coordinatorEpoch: p.coordinatorEpoch, commit: outcome == verdict.Commit}.apply(s)
 		delete(s.producers, id) // its coordinator may know only an earlier epoch
 	}
-	limit := func(o *Offset, partition int32) {
-		if next, epoch := end(o.TopicID, partition); o.Offset > int64(next) || o.LeaderEpoch > int32(epoch) {
-			o.Offset, o.LeaderEpoch = min(o.Offset, int64(next)), -1
-		}
-	}
 	for _, g := range s.groups {
 		for _, offsets := range g.offsets {
 			for partition, o := range offsets {
-				limit(&o, partition)
+				o.limit(end, partition)
 				offsets[partition] = o
 			}
 		}
 		for _, partitions := range g.pending {
 			for partition, pending := range partitions {
 				for i := range pending {
-					limit(&pending[i].offset, partition)
+					pending[i].offset.limit(end, partition)
 				}
 			}
 		}
 	}
+}
+
+// limit moves an offset back to the end of its partition, and reports whether that has changed it.
+func (o *Offset) limit(end verdict.End, partition int32) bool {
+	next, epoch := end(o.TopicID, partition)
+	beyond := o.Offset > int64(next) || o.LeaderEpoch > int32(epoch)
+	if beyond {
+		o.Offset, o.LeaderEpoch = min(o.Offset, int64(next)), -1
+	}
+	return beyond
 }

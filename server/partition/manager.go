@@ -114,6 +114,8 @@ type Manager struct {
 	suspects      suspects
 	removalFailed atomic.Bool // data of a replica that is not assigned may be left: see retryRemovals
 
+	unchecked []raft.GroupID // see checkFiles; only Run uses it
+
 	caughtUp   atomic.Bool   // see CaughtUp
 	configured atomic.Uint64 // the version of the metadata whose topic configs all replicas have
 }
@@ -246,6 +248,7 @@ func (m *Manager) Run(ctx context.Context) {
 	interval := min(sweepInterval, m.RetentionCheck)
 	retained := m.Now()
 	timers.Every(ctx, interval, func() {
+		m.checkFiles()
 		m.setFailedAside()
 		m.retryAside()
 		retention := m.Now().Sub(retained) >= m.RetentionCheck

@@ -171,7 +171,15 @@ func (m *Manager) EndRejoining() error {
 	m.mu.RLock()
 	ids := slices.Collect(maps.Keys(m.aside))
 	m.mu.RUnlock()
-	for _, id := range ids {
+	known, err := m.Host.Known()
+	if err != nil {
+		return err
+	}
+	marked := map[raft.GroupID]bool{} // as joiners or as outdated, which Leave would undo
+	for _, id := range known {
+		marked[id] = true
+	}
+	for _, id := range slices.DeleteFunc(ids, func(id raft.GroupID) bool { return marked[id] }) {
 		if err := m.Host.Leave(id); err != nil {
 			return err
 		}

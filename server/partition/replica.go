@@ -25,6 +25,8 @@ type localReplica struct {
 	partition *Partition // nil for a coordinator shard
 	shard     int32
 	seeded    bool // its log has just come from a backup
+
+	lacksFiles bool // at the last check; only checkFiles uses it
 }
 
 // shardConfig configures the logs of coordinator shards. Segments are small, because the log before
@@ -53,10 +55,7 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error)
 	if err := m.awaitRestore(r, t); err != nil {
 		return nil, err
 	}
-	plog, checkpoint, err := log.Open(r.dir, log.Options{
-		FS: m.FS, Syncer: m.Syncer, Config: config, Now: m.Now, Memory: m.reads, Files: m.OpenFiles,
-		Journal: m.Journal, Budget: m.Budget,
-	})
+	plog, checkpoint, err := m.openLog(r.dir, config)
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s-%d: %w", t.Name, id.Partition, err)
 	}
@@ -73,6 +72,13 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error)
 		runtime.GC()
 	}
 	return r, nil
+}
+
+func (m *Manager) openLog(dir string, config log.Config) (*log.Log, log.Checkpoint, error) {
+	return log.Open(dir, log.Options{
+		FS: m.FS, Syncer: m.Syncer, Config: config, Now: m.Now, Memory: m.reads, Files: m.OpenFiles,
+		Journal: m.Journal, Budget: m.Budget,
+	})
 }
 
 func (m *Manager) start(

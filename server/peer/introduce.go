@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"balsa/internal/netio"
 	"balsa/raft"
@@ -23,7 +24,10 @@ func CallAddress[Q, A any, PQ message[Q], PA message[A]](
 ) (answer A, err error) {
 	ctx, cancel := context.WithTimeout(ctx, services[s].timeout)
 	defer cancel()
-	nc, err := d.Dial(ctx, address, raft.NoNode)
+	const dialTimeout = 5 * time.Second
+	dialing, dialed := context.WithTimeout(ctx, dialTimeout)
+	defer dialed()
+	nc, err := d.Dial(dialing, address, raft.NoNode)
 	if err != nil {
 		return answer, err
 	}

@@ -49,6 +49,9 @@ const (
 
 	Health = 42 // exchanges the conditions of two brokers' disks
 	SQS    = 43 // answers a request of an SQS client that a withdrawn broker has forwarded
+
+	Recover      = 44 // plans or carries out a recovery from a lost majority
+	RecoveryStep = 45 // takes one step of it
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -102,6 +105,9 @@ var services = [...]rules{
 
 	Health: {"Health", time.Second, small, liveProcess},
 	SQS:    {"SQS", time.Minute, lists, fenced},
+
+	Recover:      {"Recover", time.Hour, small, fenced},
+	RecoveryStep: {"RecoveryStep", 10 * time.Minute, lists, fenced},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"crypto/rand"
 	"fmt"
 	"strconv"
 	"strings"
@@ -23,6 +24,15 @@ type Promote struct {
 	Timeline int
 	ID       string // random
 }
+
+const recoveryPrefix = "recovery-"
+
+// AfterRecovery returns the order that follows a recovery from a lost majority. Only a node that holds its
+// lease carries it out. So the recovery of a copy does not take the archive from the original.
+func AfterRecovery(timeline int) Promote { return Promote{timeline, recoveryPrefix + rand.Text()} }
+
+// IsRecovery reports whether the order is one of AfterRecovery.
+func (p Promote) IsRecovery() bool { return strings.HasPrefix(p.ID, recoveryPrefix) }
 
 // String returns the value of PromoteConfig.
 func (p Promote) String() string { return strconv.Itoa(p.Timeline) + "/" + p.ID }

@@ -114,7 +114,7 @@ func (a *Archiver) awaitChange(ctx context.Context, wait time.Duration, changed 
 // the claim's object.
 func (a *Archiver) acquire(ctx context.Context, c Cluster, claimed lease.Claim, lost bool) (_ lease.Claim, err error) {
 	ordered := a.promotion()
-	if ordered.Timeline > claimed.Timeline() && a.lease.MayPromote(ordered.ID) {
+	if ordered.Timeline > claimed.Timeline() && !ordered.IsRecovery() && a.lease.MayPromote(ordered.ID) {
 		if claimed, err = a.promote(ctx, claimed, ordered); err != nil {
 			return claimed, fmt.Errorf("begin timeline %d: %w", ordered.Timeline, err)
 		}
@@ -128,6 +128,12 @@ func (a *Archiver) acquire(ctx context.Context, c Cluster, claimed lease.Claim, 
 			return a.ahead(ctx, c, claimed, renewed)
 		},
 	})
+	if err == nil && ordered.IsRecovery() && ordered.Timeline > claimed.Timeline() {
+		if claimed, err = a.promote(ctx, claimed, ordered); err != nil {
+			return claimed, fmt.Errorf("begin timeline %d: %w", ordered.Timeline, err)
+		}
+		return a.acquire(ctx, c, claimed, false)
+	}
 	if err == nil && lost {
 		a.Logger.Warn("the store has lost the archive's claim, which is written again", "object", lease.ClaimName)
 		err = claimed.Write(ctx, a.store)

@@ -17,6 +17,18 @@ func (a *Archiver) promotion() lease.Promote {
 	return p
 }
 
+// awaitRecovery returns when a recovery from a lost majority has ended the timeline of a claim, or when ctx
+// ends. The revived groups will write other entries at indexes that the timeline has.
+func (a *Archiver) awaitRecovery(ctx context.Context, claimed lease.Claim) {
+	ended := func() bool {
+		ordered := a.promotion()
+		return ordered.IsRecovery() && ordered.Timeline > claimed.Timeline()
+	}
+	for ctx.Err() == nil && !ended() {
+		a.awaitChange(ctx, time.Hour, ended)
+	}
+}
+
 // promote begins a timeline, and returns the claim after that.
 func (a *Archiver) promote(ctx context.Context, claimed lease.Claim, ordered lease.Promote) (lease.Claim, error) {
 	leases, _, err := lease.ReadAll(ctx, a.store)

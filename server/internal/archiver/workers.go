@@ -52,7 +52,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	return w
 }
 
-// work runs the workers until ctx ends or the lease is lost.
+// work runs the workers until ctx ends, the lease is lost, or a recovery ends the timeline.
 func (a *Archiver) work(ctx context.Context, w *workers) {
 	a.health.Forget(health.Upload, health.Check, health.Delete, health.Backup) // of earlier workers
 	working, stop := context.WithCancel(ctx)
@@ -64,7 +64,11 @@ func (a *Archiver) work(ctx context.Context, w *workers) {
 	if w.backup != nil {
 		wg.Go(func() { w.backup.Run(working) })
 	}
-	a.lease.Keep(ctx, func(err error) { a.health.Report(health.Lease, "", err) })
+	wg.Go(func() {
+		a.awaitRecovery(working, w.claim)
+		stop()
+	})
+	a.lease.Keep(working, func(err error) { a.health.Report(health.Lease, "", err) })
 	stop()
 	wg.Wait()
 }

@@ -38,6 +38,8 @@ func newContactNode(t *testing.T, network *peertest.Network, id raft.NodeID) *co
 		inRound:  make(chan struct{}, 1),
 		alive:    func(node raft.NodeID) (is bool) { n.set(func() { is = !slices.Contains(n.silent, node) }); return is },
 		leadsAny: func() (leads bool) { n.set(func() { leads = n.leads }); return leads },
+
+		withdrawn: func() bool { return false },
 	}
 	peer.Handle(n.peers, readIndexService, n.serve)
 	ready := make(chan struct{})

@@ -78,10 +78,10 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 		close(asked)
 		return nil
 	}
-	p := placement{node: n.id, address: n.settings.PeerAddress()}
+	p := n.placement()
 	told := map[string]bool{}
 	for first := true; ; first = false {
-		answers, failures := askAbout(ctx, n.Dialer, n.id, others)
+		answers, failures := askAbout(ctx, n.Dialer, p, others)
 		confirmed, err := p.judge(own, answers)
 		if err != nil {
 			return fmt.Errorf("data directory %s belongs to another cluster: %w: start node %d with its own directory, or correct --peers and --join. "+

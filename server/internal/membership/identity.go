@@ -33,6 +33,10 @@ type identity struct {
 	// metadata yet. The cluster may know the node from before its disk was lost, so all its
 	// replicas have to join their groups anew.
 	Joining bool `json:"joining,omitempty"`
+	// Unasked says that the node joins because it has forgotten its data, and not because of --join.
+	Unasked bool `json:"unasked,omitempty"`
+	// RolledBack is set from the proof that the directory has forgotten writes until it is a joiner's.
+	RolledBack *rollback `json:"rolled_back,omitempty"`
 	// ClusterID is empty until the node is registered for the first time. It is also empty in
 	// directories of early versions, until the next start.
 	ClusterID string `json:"cluster_id,omitempty"`
@@ -42,8 +46,10 @@ const identityVersion = 1
 
 // assignDataDir assigns a new data directory to this node. It returns an error if the directory
 // belongs to another node or is incomplete. joins says whether this node joins an existing cluster.
-// If it does not, checkUnknown must allow it to start with an empty directory.
-func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool, checkUnknown func() error) (identity, error) {
+// An empty directory also joins if isKnown says that the cluster knows its node.
+func assignDataDir(
+	fs vfs.FS, dir string, node raft.NodeID, joins bool, isKnown func() (bool, error),
+) (identity, error) {
 	var id identity
 	if err := checkRestored(fs, dir); err != nil {
 		return id, err
@@ -60,11 +66,11 @@ func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool, checkUnk
 		}
 		joins = joins && !hasMetadata // directories of early versions have data but no identity
 		if !joins && !hasMetadata {
-			if err := checkUnknown(); err != nil {
+			if id.Unasked, err = isKnown(); err != nil {
 				return id, err
 			}
 		}
-		id = identity{Version: identityVersion, NodeID: node, Joining: joins}
+		id = identity{Version: identityVersion, NodeID: node, Joining: joins || id.Unasked, Unasked: id.Unasked}
 		return id, writeIdentity(fs, dir, id)
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"balsa/internal/throttle"
@@ -41,6 +42,8 @@ type joinRequest struct {
 	ClusterID   string      `json:"cluster_id,omitempty"` // of the broker's data; empty if it has none
 	// Ask is set if the broker only asks whether it is registered.
 	Ask bool `json:"ask,omitempty"`
+	// Unasked is set if the broker has forgotten its data, and was not started with --join.
+	Unasked bool `json:"unasked,omitempty"`
 	// Forwarded is set if a broker passed the request on to the leader.
 	Forwarded bool `json:"forwarded,omitempty"`
 }
@@ -55,6 +58,10 @@ type joinAnswer struct {
 	Led bool `json:"led,omitempty"`
 	// Starting says that the broker has no metadata yet. It has only noted the address of the caller.
 	Starting bool `json:"starting,omitempty"`
+	// Obstacle is the reason why the broker may join only with --join. Rebuilds, in the answer to Ask, says
+	// that none is known. Earlier releases send neither.
+	Obstacle string `json:"obstacle,omitempty"`
+	Rebuilds bool   `json:"rebuilds,omitempty"`
 }
 
 const joinVersion = 1
@@ -81,8 +88,10 @@ func (a *joinAnswer) Fields(f *peer.Fields) {
 type joins struct {
 	*addressBook
 	node    raft.NodeID
-	address string   // of this broker's peer listener
-	seeds   []string // brokers to ask
+	address string                // of this broker's peer listener
+	seeds   []string              // brokers to ask
+	unasked bool                  // see joinRequest
+	refusal atomic.Pointer[error] // see refused
 	// timeout is how long there must be no leader before run asks. 0: it asks at once.
 	timeout  time.Duration
 	host     *raft.Host
@@ -91,6 +100,7 @@ type joins struct {
 	image    func() *cluster.Image
 	cluster  func() string      // id of this broker's cluster; empty if unknown
 	leader   func() raft.NodeID // of the metadata group
+	serving  func() bool
 	logger   *slog.Logger
 	problems throttle.LogLines[string]
 }
@@ -102,9 +112,17 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 	answer := joinAnswer{
 		Version: joinVersion, ClusterID: image.ClusterID, Registered: registered || image.Unregistered[r.Node], Peers: j.addresses(image),
 	}
+	if r.Ask || r.Unasked {
+		answer.Obstacle = obstacle(image, r)
+	}
 	switch {
 	case r.Ask:
-		answer.Led = j.leader() != raft.NoNode
+		answer.Led, answer.Rebuilds = j.leader() != raft.NoNode, answer.Obstacle == ""
+		answer.Registered = answer.Registered || j.lastSaved().Peers[r.Node] != "" // the image may be empty yet
+		return answer, nil
+	case r.Unasked && !j.serving():
+		return joinAnswer{}, errors.New("this node is starting") // its image may lack an obstacle
+	case answer.Obstacle != "":
 		return answer, nil
 	case image.ClusterID == "" && r.ClusterID != "" && r.ClusterID == j.cluster() && r.Node != j.node:
 		// After a restart, the metadata may be empty until its group has a leader. The election can
@@ -177,6 +195,7 @@ func (j *joins) run(ctx context.Context, done func() bool) {
 // askSeeds asks the brokers one after another until one accepts.
 func (j *joins) askSeeds(ctx context.Context) {
 	request := joinRequest{Version: joinVersion, Node: j.node, PeerAddress: j.address, ClusterID: j.cluster()}
+	request.Unasked = j.unasked && !j.host.Directory().Listed
 	for _, seed := range j.seeds {
 		answer, err := peer.CallAddress(ctx, j.dialer, seed, j.node, joinService, request)
 		if err == nil {
@@ -197,6 +216,9 @@ func (j *joins) askSeeds(ctx context.Context) {
 
 // learn stores the addresses of the cluster's brokers.
 func (j *joins) learn(a joinAnswer) error {
+	if a.Obstacle != "" {
+		return j.refused(a.Obstacle)
+	}
 	if own := j.cluster(); own != "" && own != a.ClusterID {
 		return fmt.Errorf("this node has data of cluster %s, but the broker belongs to cluster %s", own, a.ClusterID)
 	}
@@ -209,31 +231,20 @@ func (j *joins) learn(a joinAnswer) error {
 	return nil
 }
 
-// checkUnknown returns an error if another broker says that the cluster knows this node, although
-// it has no data. The node has lost its disk then, and might vote again in terms in which it has
-// voted. Brokers that do not answer are ignored.
-func checkUnknown(d peer.Dialer, node raft.NodeID, others []string) error {
-	answers, _ := askAbout(context.Background(), d, node, others)
-	for address, answer := range answers {
-		if answer.Registered {
-			return fmt.Errorf("node %d is or was a member of cluster %s (says %s), but has no data: if they are lost, start it with --join %s",
-				node, answer.ClusterID, address, address)
-		}
-	}
-	return nil
-}
-
 // askAbout asks other brokers about a node. It returns the answers that come within askFirst, and
 // the errors of the other brokers, by address.
-func askAbout(ctx context.Context, d peer.Dialer, node raft.NodeID, others []string) (map[string]joinAnswer, map[string]error) {
+func askAbout(
+	ctx context.Context, d peer.Dialer, self placement, others []string,
+) (map[string]joinAnswer, map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, askFirst)
 	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex // guards both maps
 	answers, failures := map[string]joinAnswer{}, map[string]error{}
+	question := joinRequest{Version: joinVersion, Node: self.node, PeerAddress: self.address, Ask: true}
 	for _, address := range others {
 		wg.Go(func() {
-			answer, err := peer.CallAddress(ctx, d, address, node, joinService, joinRequest{Version: joinVersion, Node: node, Ask: true})
+			answer, err := peer.CallAddress(ctx, d, address, self.node, joinService, question)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

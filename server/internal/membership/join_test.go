@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -70,15 +71,16 @@ func TestJoinIsRefused(t *testing.T) {
 	if err != nil || !answer.Registered {
 		t.Errorf("is node 3 registered: %+v, %v", answer, err)
 	}
-	if err := checkUnknown(peer.Dialer{}, 3, []string{listener.Addr().String()}); err == nil {
-		t.Error("a registered broker without data may start")
-	}
-	image.Unregistered[6] = true
-	if err := checkUnknown(peer.Dialer{}, 6, []string{listener.Addr().String()}); err == nil {
-		t.Error("a broker that was removed, and has no data, may start as if it had never voted")
-	}
-	if err := checkUnknown(peer.Dialer{}, 5, []string{listener.Addr().String(), "127.0.0.1:1"}); err != nil {
-		t.Errorf("a broker that nobody knows: %v", err)
+	image.Unregistered[6], image.Brokers[8] = true, cluster.Broker{ID: 8, PeerAddress: "eight:1"}
+	image.Topics[cluster.TopicID{1}] = &cluster.Topic{Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 8}}}}
+	for empty, want := range map[placement]string{
+		{5, "five:1"}: "false <nil>", {3, "three:1"}: "true <nil>", {3, "elsewhere:1"}: "at another address, three:1",
+		{6, "six:1"}: "was removed", {8, "eight:1"}: "1 partition with one or two replicas",
+	} {
+		got := fmt.Sprint(isKnown(peer.Dialer{}, empty, []string{listener.Addr().String(), "127.0.0.1:1"}))
+		if !strings.Contains(got, want) {
+			t.Errorf("%v starts without data: %s, want %s", empty, got, want)
+		}
 	}
 	image.ClusterID = ""
 	_, err = peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 4, joinService,

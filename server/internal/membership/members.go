@@ -55,20 +55,19 @@ func New(c Config) *Members {
 		addressBook: n.book,
 		node:        n.id,
 		address:     n.settings.PeerAddress(),
-		seeds:       n.settings.JoinAddresses(),
+		seeds:       n.seeds(),
+		unasked:     n.identity.Unasked && n.settings.Join == "",
 		host:        c.Host,
 		peers:       c.Peers,
 		dialer:      n.Dialer,
 		image:       n.image,
 		cluster:     n.ClusterID,
 		leader:      func() raft.NodeID { return c.Metadata.Leadership().Leader },
+		serving:     c.Serving,
 		logger:      n.logger,
 	}
-	if n.settings.Join == "" {
-		m.joins.seeds = n.otherPeers()
-		if !n.Joining() { // otherwise it was restarted while it joined
-			m.joins.timeout = joinTimeout
-		}
+	if n.settings.Join == "" && !n.Joining() {
+		m.joins.timeout = joinTimeout
 	}
 	m.voters = &metadataMembers{
 		node:   n.id,

@@ -3,7 +3,9 @@ package membership
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 
 	"balsa/log/vfs"
 	"balsa/raft"
@@ -49,16 +51,48 @@ func OpenNode(c NodeConfig) (*Node, error) {
 		names:    newNames(c.Logger),
 	}
 	var err error
-	n.identity, err = assignDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() error {
-		return checkUnknown(c.Dialer, n.id, n.otherPeers())
+	n.identity, err = assignDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() (bool, error) {
+		return isKnown(c.Dialer, n.placement(), n.otherPeers())
 	})
+	if err == nil && n.identity.RolledBack != nil {
+		if err = n.rejoin(); err != nil {
+			err = fmt.Errorf("prepare data directory %s to join again: %w", c.Settings.DataDir, err)
+		}
+	}
 	if other, ok := errors.AsType[*otherNodeError](err); ok {
 		other.clustered = len(n.namedOthers()) > 0
 	}
-	if err == nil {
-		n.loadAddresses()
+	if err != nil {
+		return n, err
 	}
-	return n, err
+	if n.loadAddresses(); !n.identity.Unasked {
+		return n, nil
+	}
+	if len(n.seeds()) == 0 {
+		return n, fmt.Errorf("data directory %s is an older copy that knows no other node: start with --join",
+			c.Settings.DataDir)
+	}
+	n.logger.Warn("the data directory is empty or an older copy, so the other nodes will rebuild it",
+		"dir", c.Settings.DataDir)
+	return n, nil
+}
+
+func (n *Node) placement() placement { return placement{node: n.id, address: n.settings.PeerAddress()} }
+
+// seeds returns the addresses of the brokers that this node asks when it has to join.
+func (n *Node) seeds() []string {
+	seeds := n.otherPeers()
+	if n.settings.Join != "" {
+		seeds = n.settings.JoinAddresses()
+	}
+	if n.identity.Unasked { // the founder of a cluster that has grown has neither setting
+		for id, address := range n.book.lastSaved().Peers {
+			if id != n.id && !slices.Contains(seeds, address) {
+				seeds = append(seeds, address)
+			}
+		}
+	}
+	return seeds
 }
 
 // Joining reports whether the node started without data in a cluster that may know it.

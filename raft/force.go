@@ -1,0 +1,197 @@
+package raft
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	hraft "github.com/hashicorp/raft"
+
+	"balsa/internal/timers"
+	"balsa/log"
+)
+
+// This file has the unsafe operations with which an operator revives groups that have lost their majority
+// (docs/adr/0039-recovery.md). Entries that only the lost replicas had are lost.
+
+// Standing is the state of a replica that decides whether it can be elected.
+type Standing struct {
+	Voters  []NodeID `json:"voters,omitempty"` // nil if the replica is closed
+	Joining bool     `json:"joining,omitempty"`
+	Led     bool     `json:"led,omitempty"` // it hears a leader
+	// Incomplete says that the replica has a leader's state, but not yet the entries that lead to it.
+	Incomplete bool      `json:"incomplete,omitempty"`
+	Term       uint64    `json:"term"`
+	LastIndex  log.Index `json:"last_index"`
+	LastEpoch  log.Epoch `json:"last_epoch"`
+}
+
+// Behind reports whether the replica's log is less up to date than another.
+func (s *Standing) Behind(other *Standing) bool { return s.end().behind(other.end()) }
+
+func (s *Standing) end() logEnd { return logEnd{term: uint64(s.LastEpoch), index: uint64(s.LastIndex)} }
+
+// Standing returns that of an open replica.
+func (g *Group) Standing() Standing {
+	s := Standing{Voters: g.Voters(), Joining: g.Joining(), Led: g.hearsLeader(), Term: g.raft.CurrentTerm()}
+	var applied log.Index
+	if g.state != nil {
+		g.state.mu.Lock()
+		applied = g.state.applied
+		g.state.mu.Unlock()
+	}
+	end := g.logEnd()
+	s.LastIndex, s.LastEpoch, s.Incomplete = log.Index(end.index), log.Epoch(end.term), uint64(applied) > end.index
+	return s
+}
+
+// Standing returns that of a replica whose log is open, but not its group.
+func (h *Host) Standing(id GroupID, plog *log.Log, checkpoint log.Checkpoint) (Standing, error) {
+	stable, err := h.stable.group(id)
+	if err != nil {
+		return Standing{}, err
+	}
+	s := Standing{Joining: stable.has(joiningKey)}
+	s.Term, _ = stable.GetUint64(currentTerm) // 0 if there is none
+	if s.LastIndex, s.LastEpoch = plog.LastEntry(); checkpoint.State == nil {
+		return s, nil
+	}
+	p, err := decodePosition(checkpoint.State)
+	s.Incomplete = p.machineIndex > s.LastIndex
+	return s, err
+}
+
+// versionMargin is the number of no-ops before the command of Force. Other groups may know versions of the
+// metadata that this log lacks, and those versions are indexes.
+const versionMargin = 1000
+
+// Force makes this replica the only voter of its group, and waits until it leads. All its entries then
+// count as committed. It fails if the replica hears a leader, or its log has changed since seen.
+//
+// term must be later than all terms of the group, and no majority of the former voters may ever elect a
+// leader. In the metadata group, command is appended together with the change.
+func (g *Group) Force(ctx context.Context, seen Standing, term uint64, command []byte) error {
+	if err := checkTerm(term); err != nil {
+		return err
+	}
+	if now := g.Standing(); now.Led || now.Incomplete || now.end() != seen.end() || now.Term >= term {
+		return fmt.Errorf("the replica of group %s on node %d has changed meanwhile", g.id, g.host.node)
+	}
+	answer, err := g.deliver(hraft.RPC{Command: g.forcedAppend(seen.end(), term, command)})
+	if resp, ok := answer.(*hraft.AppendEntriesResponse); err != nil || !ok || !resp.Success {
+		return fmt.Errorf("force group %s on node %d: %w", g.id, g.host.node, cmp.Or(err, errNotStored))
+	}
+	if err := g.admitItself(); err != nil {
+		return err
+	}
+	g.logger.Warn("an operator has made this replica the only voter", "last index", seen.LastIndex, "epoch", term)
+	for g.Campaign(); !g.Leadership().Ready; {
+		if !timers.Sleep(ctx, transferPoll) {
+			return fmt.Errorf("wait for the election of group %s: %w", g.id, ctx.Err())
+		}
+	}
+	return nil
+}
+
+// forcedAppend returns the request of a leader that does not exist. The library stores its entries as any
+// follower's, so the group need not be closed, as it must be for the library's RecoverCluster.
+func (g *Group) forcedAppend(after logEnd, term uint64, command []byte) *hraft.AppendEntriesRequest {
+	req := &hraft.AppendEntriesRequest{
+		RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax},
+		Term:      term, PrevLogEntry: after.index, PrevLogTerm: after.term,
+	}
+	add := func(kind hraft.LogType, data []byte) {
+		index := after.index + uint64(len(req.Entries)) + 1
+		req.Entries = append(req.Entries, &hraft.Log{Index: index, Term: term, Type: kind, Data: data})
+	}
+	add(hraft.LogConfiguration, hraft.EncodeConfiguration(voterConfiguration([]NodeID{g.host.node})))
+	if command != nil {
+		for range versionMargin {
+			add(hraft.LogNoop, nil)
+		}
+		add(hraft.LogCommand, command)
+	}
+	return req
+}
+
+// admitItself gives a joiner its vote, because it is the only voter.
+func (g *Group) admitItself() error {
+	j := &g.joiner
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if !j.joining.Load() {
+		return nil
+	}
+	if g.id == MetadataGroup {
+		if err := g.host.roster.advance(directoryMember); err != nil {
+			return err
+		}
+	}
+	if err := j.stable.unset(joiningKey); err != nil {
+		return err
+	}
+	j.joining.Store(false)
+	return nil
+}
+
+// Replay gives an empty state machine the snapshot and the entries of the replica up to last, whether they
+// are committed or not. A node without a majority does not learn which ones are.
+func (m *Metadata) Replay(machine StateMachine, last log.Index) error {
+	state, next := &metadataState{machine: machine}, uint64(1)
+	snapshots, err := m.snapshots.List()
+	if err != nil {
+		return fmt.Errorf("list metadata snapshots: %w", err)
+	}
+	if len(snapshots) > 0 {
+		meta, content, err := m.snapshots.Open(snapshots[0].ID)
+		if err != nil {
+			return fmt.Errorf("open metadata snapshot: %w", err)
+		}
+		if err := state.Restore(content); err != nil {
+			return err
+		}
+		next = meta.Index + 1
+	}
+	for ; next <= uint64(last); next++ {
+		var entry hraft.Log
+		if err := m.bolt.GetLog(next, &entry); err != nil {
+			return fmt.Errorf("read metadata entry %d: %w", next, err)
+		}
+		if entry.Type == hraft.LogCommand {
+			state.Apply(&entry)
+		}
+	}
+	return nil
+}
+
+// Directory describes a node's data directory.
+type Directory struct {
+	ID      uint64 `json:"id"`
+	Joining bool   `json:"joining,omitempty"`
+	// Listed says that the roster names this directory, so the node's earlier ones are refused.
+	Listed bool   `json:"listed,omitempty"`
+	Term   uint64 `json:"term,omitempty"` // the latest one in the roster
+}
+
+// Directory returns that of this node.
+func (h *Host) Directory() Directory {
+	r := h.roster.current.Load()
+	d := Directory{ID: uint64(r.id), Joining: r.state != directoryMember}
+	for _, e := range r.joined {
+		d.Listed, d.Term = d.Listed || e.id == r.id, max(d.Term, e.term)
+	}
+	return d
+}
+
+// noDirectory is the id in the roster for a node that is lost. Real ids are odd.
+const noDirectory = 2
+
+// ShutOut refuses all directories of some nodes for good, except the one with the given ID, which may be 0.
+// The metadata group can admit new ones after the entry with term and index.
+func (h *Host) ShutOut(cluster string, except map[NodeID]uint64, term uint64, index log.Index) error {
+	entries := rosterEntries{}
+	for node, id := range except {
+		entries[clusterNode{cluster, node}] = rosterEntry{term, uint64(index), directoryID(cmp.Or(id, noDirectory))}
+	}
+	return h.mergeRoster(entries)
+}

@@ -1,0 +1,86 @@
+package raft
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"go.etcd.io/bbolt"
+
+	"balsa/internal/wire"
+)
+
+// ErrOutdated means that a replica's log may lack entries that it has acknowledged. It wraps ErrLostLog, so
+// the replica is rebuilt. The log stays until then, because it may be the last copy.
+var ErrOutdated = fmt.Errorf("%w in part: it is an older copy, or has lost files", ErrLostLog)
+
+// outdatedKey marks such a replica in the term store. It comes with the mark of a joiner.
+var outdatedKey = []byte("Outdated")
+
+// Rejoin turns a data directory that has forgotten writes into a new one, which joins its cluster. logs
+// names the groups of which it has a log. No Host may use the directory. The call can be repeated.
+func Rejoin(dir string, logs []GroupID) (err error) {
+	stable, err := openStableDB(filepath.Join(dir, StableFile))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stable.Close()) }()
+	if err := stable.markJoiners(logs, true); err != nil {
+		return err
+	}
+	if err := stable.markJoiners([]GroupID{MetadataGroup}, false); err != nil {
+		return err
+	}
+	id, err := newIncarnation()
+	if err != nil {
+		return err
+	}
+	var r roster
+	if err := stable.readDirectory(rosterKey, &r); err != nil {
+		return err
+	}
+	r.id, r.state = directoryID(id), directoryJoining
+	return stable.writeDirectory(rosterKey, wire.Append(nil, &r))
+}
+
+// markJoiners makes replicas joiners from their next opening on. They keep their terms.
+func (d *stableDB) markJoiners(ids []GroupID, outdated bool) error {
+	incarnation, err := newIncarnation()
+	if err != nil {
+		return err
+	}
+	keys, value := [][]byte{joiningKey}, binary.BigEndian.AppendUint64(nil, incarnation)
+	if outdated {
+		keys = append(keys, outdatedKey)
+	}
+	return d.change(func(b *bbolt.Bucket) error {
+		for _, id := range ids {
+			for _, key := range keys {
+				if err := b.Put(append(id.appendTo(nil), key...), value); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// Outdate stops a replica whose log has lost files. Host.Open returns ErrOutdated for it from then on,
+// unless it is the only voter: nobody could rebuild that, but its files may be put back.
+func (g *Group) Outdate(reason error) error {
+	defer g.takeOut(fmt.Errorf("%w: %w", ErrOutdated, reason))
+	if g.Votes() && len(g.Voters()) == 1 {
+		return nil
+	}
+	return g.host.stable.markJoiners([]GroupID{g.id}, true)
+}
+
+// Salvage lets an outdated replica open as a joiner, for Group.Force.
+func (h *Host) Salvage(id GroupID) error {
+	stable, err := h.stable.group(id)
+	if err != nil {
+		return err
+	}
+	return stable.unset(outdatedKey)
+}

@@ -1,0 +1,185 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"time"
+
+	"balsa/internal/rules/recoveryplan"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/partition"
+)
+
+// termMargin is added to the latest known term. Clients and other groups may know later ones, which the
+// lost nodes have reached.
+const termMargin = 1 << 12
+
+// replicas are the remains of one group, by node.
+type replicas map[raft.NodeID]*partition.Remains
+
+// hasMajority reports whether the group has a leader, or can elect one. assigned stands in for the voters
+// of a closed replica.
+func (all replicas) hasMajority(assigned []raft.NodeID) bool {
+	votes := func(r *partition.Remains) bool { return r != nil && r.Unreadable == "" && !r.Joining }
+	for id, candidate := range all {
+		voters, supporters := candidate.Voters, 0
+		if voters == nil {
+			voters = assigned
+		}
+		for _, v := range voters {
+			if votes(all[v]) && !candidate.Behind(&all[v].Standing) {
+				supporters++
+			}
+		}
+		if candidate.Led || votes(candidate) && slices.Contains(voters, id) && 2*supporters > len(voters) {
+			return true
+		}
+	}
+	return false
+}
+
+// best returns the node with the most up-to-date usable log, or NoNode. A joiner's log must also be longer
+// than a voter's: the image of a former sole voter may have elected itself.
+func (all replicas) best() raft.NodeID {
+	best := raft.NoNode
+	for _, joining := range []bool{false, true} {
+		for _, id := range slices.Sorted(maps.Keys(all)) {
+			switch r, b := all[id], all[best]; {
+			case r.Joining != joining, r.Unreadable != "", r.Incomplete:
+			case b == nil, b.Behind(&r.Standing) && (b.Joining == joining || r.LastIndex > b.LastIndex):
+				best = id
+			}
+		}
+	}
+	return best
+}
+
+// revival is the order to make one replica the leader of its group.
+type revival struct {
+	Group raft.GroupID  `json:"group"`
+	Node  raft.NodeID   `json:"node"`
+	Seen  raft.Standing `json:"seen"`
+	End   int64         `json:"end"`
+	Empty bool          `json:"empty,omitempty"`
+}
+
+// plan is the result of a survey.
+type plan struct {
+	recoveryplan.Plan
+	*survey
+	term     uint64 // for raft.Group.Force
+	revivals []revival
+	stranded map[raft.GroupID]bool
+}
+
+// plan decides the fate of each group. empty is recoveryplan.Request.Empty.
+func (s *survey) plan(empty bool) *plan {
+	p := &plan{survey: s, stranded: map[raft.GroupID]bool{}, Plan: recoveryplan.Plan{
+		Cluster: s.image.ClusterID, Lost: s.describe(s.silent), Survivors: s.describe(s.nodes()),
+		Joiners: []int32{}, Partitions: []recoveryplan.Partition{},
+		Archive: s.image.Feature(cluster.FeatureArchive) > 0,
+	}}
+	if !s.metadata().hasMajority(nil) {
+		p.MetadataFrom = new(int32(s.latest))
+	}
+	byGroup := map[raft.GroupID]replicas{}
+	for _, id := range s.nodes() {
+		r := s.reports[id]
+		if p.term = max(p.term, r.Metadata.Term, r.Directory.Term); r.Directory.Joining {
+			p.Joiners = append(p.Joiners, int32(id))
+		}
+		for _, remains := range r.Replicas {
+			if byGroup[remains.Group] == nil {
+				byGroup[remains.Group] = replicas{}
+			}
+			byGroup[remains.Group][id], p.term = remains, max(p.term, remains.Term)
+		}
+	}
+	p.term += termMargin
+	for _, t := range s.image.SortedTopics() {
+		for n, placed := range t.Partitions {
+			id := raft.GroupID{Topic: t.ID, Partition: int32(n)}
+			if s.image.Routing.Queue(t.Name).IsExclusive() {
+				p.stranded[id] = true // it is deleted when its connection is gone
+			} else if left := s.assigned(placed, byGroup[id]); !left.hasMajority(placed.Original()) {
+				p.add(t, id, left, empty || t.Internal())
+			}
+		}
+	}
+	return p
+}
+
+// assigned returns the replicas that the answering nodes have or will open.
+func (s *survey) assigned(placed cluster.Partition, stored replicas) replicas {
+	left := replicas{}
+	for _, id := range placed.Replicas {
+		if r := s.reports[id]; r != nil {
+			joins := r.Directory.Joining || slices.Contains(placed.Adding, id)
+			left[id] = cmp.Or(stored[id], &partition.Remains{Standing: raft.Standing{Joining: joins}})
+		}
+	}
+	return left
+}
+
+// add decides the fate of a partition without a majority.
+func (p *plan) add(t *cluster.Topic, id raft.GroupID, left replicas, mayEmpty bool) {
+	one := recoveryplan.Partition{Topic: t.Name, Partition: id.Partition, Internal: t.Internal()}
+	node, obstacle := left.best(), left.obstacle()
+	switch r := left[node]; {
+	case obstacle != "":
+		one.Action, one.Note = recoveryplan.Stranded, obstacle
+	case r != nil && (!r.Joining || r.LastIndex > 0):
+		one.Action, one.End = recoveryplan.Continue, int64(r.End)
+		if r.LastRecord > 0 {
+			one.LastRecord = time.UnixMilli(r.LastRecord).UTC()
+		}
+		if r.Joining {
+			one.Note = "an older or unfinished copy"
+		}
+		p.revivals = append(p.revivals, revival{Group: id, Node: node, Seen: r.Standing, End: one.End})
+	case mayEmpty:
+		node = p.placeEmpty(id, left)
+		one.Action, one.Note = recoveryplan.Empty, "no usable replica is left"
+		p.revivals = append(p.revivals, revival{Group: id, Node: node, Empty: true})
+	default:
+		one.Action, one.Note = recoveryplan.Stranded, "no usable replica is left"
+	}
+	if one.Node = int32(node); one.Action == recoveryplan.Stranded {
+		one.Node, p.stranded[id] = int32(raft.NoNode), true
+	}
+	p.Partitions = append(p.Partitions, one)
+}
+
+// obstacle names a replica that may have more than the others, but cannot be read at present.
+func (all replicas) obstacle() string {
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		if r := all[id]; r.Unreadable != "" && !r.Damaged {
+			return fmt.Sprintf("node %d cannot open its replica at present: %s", id, r.Unreadable)
+		}
+	}
+	return ""
+}
+
+// placeEmpty returns the node on which a partition begins again: one of its own, if any answers.
+func (p *plan) placeEmpty(id raft.GroupID, left replicas) raft.NodeID {
+	nodes := p.nodes()
+	if len(left) > 0 {
+		nodes = slices.Sorted(maps.Keys(left))
+	}
+	return nodes[int(id.Partition)%len(nodes)]
+}
+
+func (s *survey) describe(ids []raft.NodeID) []recoveryplan.Node {
+	nodes := make([]recoveryplan.Node, len(ids))
+	for i, id := range ids {
+		nodes[i].ID = int32(id)
+		if b, ok := s.image.Brokers[id]; ok {
+			nodes[i].Address = net.JoinHostPort(b.Host, fmt.Sprint(b.Port))
+		}
+	}
+	return nodes
+}

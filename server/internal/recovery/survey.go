@@ -1,0 +1,149 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/partition"
+)
+
+// report is a node's account of its data.
+type report struct {
+	Directory raft.Directory       `json:"directory"`
+	Metadata  raft.Standing        `json:"metadata"`
+	Image     []byte               `json:"image"` // after the last entry of its metadata
+	Replicas  []*partition.Remains `json:"replicas"`
+	Timeline  int                  `json:"timeline"`
+	// Hears has the nodes that it is connected to.
+	Hears []raft.NodeID `json:"hears"`
+}
+
+func (n *node) report() (*report, error) {
+	if disk := n.Disk(); disk.Broken() {
+		problem := disk.Problem(int32(n.Host.Node()))
+		return nil, fmt.Errorf("%s: repair it, or stop that node and name it as lost", problem)
+	}
+	r := &report{Directory: n.Host.Directory(), Metadata: n.Metadata.Standing(), Timeline: n.Timeline()}
+	image, err := n.replay(&r.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	r.Image = image.Snapshot()
+	r.Hears = slices.DeleteFunc(membersOf(image, r), func(id raft.NodeID) bool { return !n.Host.Alive(id) })
+	r.Replicas, err = n.Replicas.Survey()
+	return r, err
+}
+
+// replay returns the metadata as it is if all entries of this node's log count as committed.
+func (n *node) replay(own *raft.Standing) (*cluster.Image, error) {
+	machine := cluster.NewMachine()
+	err := n.Metadata.Replay(machine, own.LastIndex)
+	return machine.Image(), err
+}
+
+// membersOf returns the nodes that are registered, vote on the metadata, or have replicas.
+func membersOf(image *cluster.Image, r *report) []raft.NodeID {
+	nodes := slices.AppendSeq(slices.Clone(r.Metadata.Voters), maps.Keys(image.Brokers))
+	for _, t := range image.Topics {
+		for _, p := range t.Partitions {
+			nodes = append(nodes, p.Replicas...)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+// survey has the reports of all nodes that answer.
+type survey struct {
+	reports map[raft.NodeID]*report
+	silent  []raft.NodeID
+	latest  raft.NodeID    // has the most complete metadata
+	image   *cluster.Image // of that node
+}
+
+func (s *survey) nodes() []raft.NodeID { return slices.Sorted(maps.Keys(s.reports)) }
+
+// survey asks the nodes that this one knows, and then those that the most complete metadata names.
+func (n *node) survey(ctx context.Context) (*survey, error) {
+	s, asked := &survey{reports: map[raft.NodeID]*report{}}, map[raft.NodeID]bool{}
+	due := []raft.NodeID{n.Host.Node()}
+	for _, id := range n.Founders {
+		due = append(due, raft.NodeID(id))
+	}
+	for slices.ContainsFunc(due, func(id raft.NodeID) bool { return !asked[id] }) {
+		for _, id := range due {
+			if asked[id] {
+				continue
+			}
+			asked[id] = true
+			if r, err := n.call(ctx, id, step{Survey: true}); err == nil && r.Report != nil {
+				s.reports[id] = r.Report
+			} else if !errors.Is(err, raft.ErrUnreachable) {
+				return nil, cmp.Or(err, errUnknownStep)
+			}
+		}
+		if err := s.chooseMetadata(); err != nil {
+			return nil, err
+		}
+		due = membersOf(s.image, s.reports[s.latest])
+	}
+	if s.image.ClusterID == "" {
+		return nil, errors.New("no node that answers here has data: run the command at a node that has kept its disk")
+	}
+	removed := func(id raft.NodeID, _ *report) bool { return id != s.latest && !slices.Contains(due, id) }
+	maps.DeleteFunc(s.reports, removed)
+	s.silent = slices.DeleteFunc(due, func(id raft.NodeID) bool { return s.reports[id] != nil })
+	return s, nil
+}
+
+func (s *survey) metadata() replicas {
+	all := replicas{}
+	for id, r := range s.reports {
+		all[id] = &partition.Remains{Standing: r.Metadata}
+	}
+	return all
+}
+
+func (s *survey) chooseMetadata() (err error) {
+	s.latest = s.metadata().best()
+	s.image, err = cluster.RestoreImage(s.reports[s.latest].Image)
+	return err
+}
+
+// checkLost returns an error unless the operator has named exactly the nodes that are gone. A node that
+// waits to join may be named, because its data is lost.
+func (s *survey) checkLost(named []int32) error {
+	for _, id := range named {
+		lost := raft.NodeID(id)
+		switch r := s.reports[lost]; {
+		case r != nil && !r.Directory.Joining:
+			return fmt.Errorf("node %d answers, and has its data: leave it out, or stop it for good", id)
+		case r == nil && !slices.Contains(s.silent, lost) && !s.image.Unregistered[lost]:
+			return fmt.Errorf("the cluster has no node %d", id)
+		}
+	}
+	var unnamed []string
+	for _, id := range s.silent {
+		for _, witness := range s.nodes() {
+			if slices.Contains(s.reports[witness].Hears, id) {
+				return fmt.Errorf("node %d still hears node %d: mend the network, or stop it for good", witness, id)
+			}
+		}
+		if !slices.Contains(named, int32(id)) {
+			unnamed = append(unnamed, fmt.Sprint(id))
+		}
+	}
+	if len(unnamed) > 0 {
+		return fmt.Errorf("node %s does not answer: start it if its disk has survived, because that loses nothing; "+
+			"otherwise name it as lost, as in `balsa cluster recover %s`",
+			strings.Join(unnamed, ","), strings.Trim(fmt.Sprint(s.silent), "[]"))
+	}
+	return nil
+}

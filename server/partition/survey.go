@@ -1,0 +1,127 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"slices"
+
+	"balsa/log"
+	"balsa/log/vfs"
+	"balsa/raft"
+)
+
+// Remains describes the data that this node has of one group, for the recovery from a lost majority.
+type Remains struct {
+	raft.Standing
+	Group raft.GroupID `json:"group"`
+	End   log.Offset   `json:"end"`
+	// LastRecord is the timestamp of the last record in ms, or 0 if it is unknown.
+	LastRecord int64 `json:"last_record,omitempty"`
+	// Unreadable is the reason why the log cannot be opened. Damaged says that it never can.
+	Unreadable string `json:"unreadable,omitempty"`
+	Damaged    bool   `json:"damaged,omitempty"`
+}
+
+// StoredLogs returns the groups that have a log in a data directory.
+func StoredLogs(fs vfs.FS, dir string) (ids []raft.GroupID, err error) {
+	names, err := fs.ReadDir(path.Join(dir, LogsDir))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("list replicas: %w", err)
+	}
+	for _, name := range names {
+		if id, ok := raft.ParseGroupID(name); ok {
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
+}
+
+// Survey describes all replicas on the disk, also if the node has no metadata to open them by.
+func (m *Manager) Survey() ([]*Remains, error) {
+	m.setFailedAside()
+	m.syncing.Lock()
+	defer m.syncing.Unlock()
+	ids, err := StoredLogs(m.FS, m.Dir)
+	if err != nil {
+		return nil, err
+	}
+	all := map[raft.GroupID]*Remains{}
+	m.mu.RLock()
+	for _, id := range slices.AppendSeq(ids, maps.Keys(m.aside)) {
+		all[id] = &Remains{Group: id}
+	}
+	m.mu.RUnlock()
+	list := slices.Collect(maps.Values(all))
+	return list, inParallel(openConcurrency, list, func(r *Remains) error {
+		if err := m.describe(r); err != nil {
+			r.Unreadable, r.Damaged = err.Error(), setAside{reason: err}.damaged()
+		}
+		return nil
+	})
+}
+
+// describe fills in r. The caller holds m.syncing.
+func (m *Manager) describe(r *Remains) error {
+	if open := m.lookup(r.Group); open != nil {
+		r.Standing = open.group.Standing()
+		r.describeEnd(open.plog)
+		return open.plog.Failed()
+	}
+	m.mu.RLock()
+	reason := m.aside[r.Group].reason
+	m.mu.RUnlock()
+	if reason != nil && !errors.Is(reason, raft.ErrOutdated) {
+		return reason
+	}
+	plog, checkpoint, err := m.openLog(path.Join(m.logsDir, r.Group.String()), shardConfig) // nothing is appended
+	if err != nil {
+		return err
+	}
+	r.describeEnd(plog)
+	r.Standing, err = m.Host.Standing(r.Group, plog, checkpoint)
+	return errors.Join(err, plog.Close())
+}
+
+func (r *Remains) describeEnd(plog *log.Log) {
+	r.End = plog.NextOffset()
+	if index, _, err := plog.IndexOf(r.End - 1); err == nil {
+		if info, err := plog.Info(index); err == nil {
+			r.LastRecord = max(info.Header.MaxTimestamp, 0)
+		}
+	}
+}
+
+// Salvage opens a replica that is set aside, for raft.Group.Force. An outdated one keeps its log,
+// unless discard is set. A damaged one opens only then.
+func (m *Manager) Salvage(id raft.GroupID, discard bool) (*raft.Group, error) {
+	m.syncing.Lock()
+	defer m.syncing.Unlock()
+	if occurrence, _ := m.Damaged(id); occurrence != 0 {
+		err := m.Host.Salvage(id)
+		if discard {
+			err = m.discard(id, m.Host.Leave)
+		}
+		if err != nil {
+			return nil, err
+		}
+		m.openAll(m.image.Load(), []raft.GroupID{id})
+	}
+	if g := m.Group(id); g != nil {
+		return g, nil
+	}
+	return nil, fmt.Errorf("node %d cannot open its replica of %s: see its log", m.Node, id)
+}
+
+// DropIncomplete empties a replica whose state is ahead of its log, before its group is revived without it.
+// The new leader may never have the entries of that state.
+func (m *Manager) DropIncomplete(id raft.GroupID) error {
+	m.syncing.Lock()
+	defer m.syncing.Unlock()
+	if r := m.lookup(id); r != nil && r.group.Standing().Incomplete {
+		return m.reopen(r, m.image.Load())
+	}
+	return nil
+}
