@@ -44,10 +44,15 @@ func TestGoldenBodies(t *testing.T) {
 		{&hello{class: 2, offersRoster: true}, "62616c31 00000000 00000000 82 0000000000000000"},
 		{&hello{class: 2, acceptsRoster: true}, "62616c31 00000000 00000000 42 0000000000000000"},
 		{
-			&roster{7, directoryMember, rosterEntries{{"c", 3}: {4, 5}}},
-			"01 0000000000000007 02 01 0163 00000003 0000000000000004 0000000000000005",
+			&roster{7, directoryMember, rosterEntries{{"c", 3}: {9, 4, 5}}},
+			"02 0000000000000007 02 01 0163 00000003 09 0000000000000004 0000000000000005",
 		},
 		{&nodeStatus{draining: true, space: SpaceCritical}, "07"},
+		{&nodeStatus{draining: true, withdrawn: true}, "81"},
+		{
+			&stamps{stamp{1, 2, 3, 4}, map[clusterNode]stamp{{"c", 3}: {5, 6, 7, 8}}},
+			"01 0000000000000001 0000000000000002 03 04 01 0163 00000003 0000000000000005 0000000000000006 07 08",
+		},
 		{&report{admitted, 2, true}, "05 0000000000000002 01"},
 		{&memberRequest{memberRebuild, id, 1, 0, 0}, "01 02" + goldenGroup + "0000000000000001"},
 		{&memberRequest{memberAdmit, id, 1, 2, 3}, "01 01" + goldenGroup + "0000000000000001 0000000000000002 0000000000000003"},

@@ -126,15 +126,15 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 	}
 	defer context.AfterFunc(ctx, func() { daemon.TellSystemd(daemon.ServiceStops, logger) })()
 	for {
-		if err := serve(ctx, std, cfg, initial, logger); !errors.Is(err, raft.ErrForgot) || ctx.Err() != nil {
+		if err := runOnce(ctx, std, cfg, initial, logger); !errors.Is(err, raft.ErrForgot) || ctx.Err() != nil {
 			return err
 		}
 		logger.Warn("starting again as a joiner", "reason", raft.ErrForgot)
 	}
 }
 
-// serve runs one server until it ends.
-func serve(ctx context.Context, std *cli.Streams, cfg config.Config, initial *initialConfig, logger *slog.Logger,
+// runOnce runs one server until it ends.
+func runOnce(ctx context.Context, std *cli.Streams, cfg config.Config, initial *initialConfig, logger *slog.Logger,
 ) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

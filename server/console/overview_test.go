@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/client/operator"
+	"balsa/internal/rules/nodestate"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/console"
@@ -31,7 +32,8 @@ func TestOutageBanner(t *testing.T) {
 		c.Login, c.Now = anyPassword, func() time.Time { return now }
 		c.Outage = func(access.Caller) operator.Outage { return outage }
 	})
-	const down = "Nodes 2, 3 are down."
+	outage.States = map[int32]nodestate.State{3: {DownSince: time.Unix(3600, 0)}}
+	const down = "Node 3 is down since 1970-01-01 01:00:00 UTC."
 	b.expectTexts("/login", "!"+down, "!outage.js")
 	b.expectTexts("/outage", "!"+down)
 	b.post("/login", team)

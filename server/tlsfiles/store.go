@@ -160,7 +160,7 @@ func (s *Store) remind(now time.Time) {
 		s.logger.Error("the certificate has ended: clients refuse it", attrs...)
 	case now.Before(c.Leaf.NotBefore):
 		s.logger.Error("the certificate is not valid yet: clients refuse it", attrs...)
-	case now.After(Validity{NotBefore: c.Leaf.NotBefore, NotAfter: c.Leaf.NotAfter}.RenewBy()):
+	case now.Add(soon).After(c.Leaf.NotAfter) && c.Leaf.NotAfter.Sub(c.Leaf.NotBefore) > 2*soon:
 		s.logger.Warn("the certificate ends soon", attrs...)
 	default:
 		return

@@ -43,6 +43,7 @@ var only = []struct {
 			"protocol/queue", "server/console", "server/internal/owner", "server/internal/parts",
 			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
 			"server/internal/remote", "server/internal/amqpserver", "internal/rules/routing",
+			"internal/rules/nodestate",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
@@ -92,6 +93,7 @@ var narrow = map[string][]string{
 	"internal/client/operator": {
 		"internal/amqp", "internal/rules/routing", "internal/tagged",
 		"internal/human", "internal/keylimit", "internal/rules/kafkaerr", "internal/rules/queueing",
+		"internal/rules/nodestate",
 		"internal/safetext", "internal/timers", "internal/wire", "protocol", "protocol/queue", "server/acl",
 	},
 	"protocol/queue": {

@@ -38,7 +38,8 @@ const enoughRuns = 300
 // moments at which no step was taken, and the goals that were never reached.
 func (s *summary) uncovered() (missing []string) {
 	faults := slices.Concat(plan.Faults(), plan.StoreFaults(), plan.StoreLosses())
-	for _, k := range append(faults, plan.StallAppends, plan.OldMachine) {
+	missing = append(missing, "recovery: metadata", "rollback: noticed")
+	for _, k := range append(faults, plan.StoryFaults()...) {
 		missing = append(missing, "fault: "+string(k))
 	}
 	for _, k := range append(plan.Operations(), plan.PauseQueue) {

@@ -68,7 +68,7 @@ func TestNodeOfAnotherSecureClusterIsAStranger(t *testing.T) {
 		}
 	}()
 	address := l.Addr().String()
-	answers, failures := askAbout(t.Context(), peer.Dialer{TLS: own}, 1, []string{address})
+	answers, failures := askAbout(t.Context(), peer.Dialer{TLS: own}, placement{node: 1}, []string{address})
 	answers["own"], answers["new"], answers["other"] = joinAnswer{ClusterID: "own"}, joinAnswer{}, joinAnswer{ClusterID: "other"}
 	failures["down"] = net.ErrClosed
 	if got := strangers("own", answers, failures); !slices.Equal(got, []string{address, "other"}) {

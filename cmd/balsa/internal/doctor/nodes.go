@@ -104,9 +104,9 @@ func (e *examination) majorityRemedy(start string) string {
 	case slices.ContainsFunc(e.nodes, stopped):
 		return start
 	case leaderless:
-		return "all nodes run, so mend the other faults here, or read the nodes' logs; " + lost
+		return "mend the other faults here, or read the nodes' logs; " + lost
 	}
-	return "all nodes run, so mend the other faults here, or wait until the replicas have caught up"
+	return "mend the other faults here, or wait until the replicas have caught up"
 }
 
 // judgeReleases finds upgrades that have not ended. They only warn: all releases serve clients.

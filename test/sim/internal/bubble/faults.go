@@ -88,8 +88,13 @@ func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
 		}
 		n.disk.Wipe()
 		n.boots.Add(1)
-		n.joins.Store(true)
+		n.comeBack(s.Value)
 		return then(true, release)
+	case plan.TakeImage:
+		w.whileStill(func() { n.image.Store(n.copyDisk("image")) })
+		return then(true)
+	case plan.HangDisk:
+		return counting(n.disk.Slow(s.For))
 	case plan.OldMachine:
 		return w.bootOldMachine(n)
 	case plan.Damage:

@@ -28,12 +28,16 @@ type images struct {
 // planImages returns a function that takes the images, unless the plan has done so during the load.
 func (w *World) planImages() (take func() *images) {
 	take = sync.OnceValue(w.takeImages)
-	if w.archive == nil || w.plan.Archive.Accident.ImageAt == 0 {
+	at := w.plan.RecoverAt
+	if w.archive != nil {
+		at = w.plan.Archive.Accident.ImageAt
+	}
+	if at == 0 {
 		return take
 	}
 	before := w.OnLoad
 	w.OnLoad = func() {
-		if time.AfterFunc(w.plan.Archive.Accident.ImageAt, func() { take() }); before != nil {
+		if time.AfterFunc(at, func() { take() }); before != nil {
 			before()
 		}
 	}
@@ -42,10 +46,13 @@ func (w *World) planImages() (take func() *images) {
 
 func (w *World) takeImages() *images {
 	c := &images{World: newWorld(&work.Env{Plan: w.plan, History: w.Env.History}, w.dir, w.out, "copy")}
-	c.archive.location, c.archive.bucket, c.nodes, c.members = w.archive.location, w.archive.bucket, nil, nil
-	c.archive.fenced.Store(true)
+	c.nodes, c.members = nil, nil
 	w.whileStill(func() {
-		c.taken, c.writes = w.Env.History.Now(), w.archive.countWrites()
+		if c.taken = w.Env.History.Now(); w.archive != nil {
+			c.archive.location, c.archive.bucket = w.archive.location, w.archive.bucket
+			c.archive.fenced.Store(true)
+			c.writes = w.archive.countWrites()
+		}
 		for _, n := range w.allNodes() {
 			copied := c.newNode(n.id)
 			copied.name = fmt.Sprint("copy", n.id)

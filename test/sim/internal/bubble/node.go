@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -14,6 +15,7 @@ import (
 	"balsa/internal/archive/store"
 	"balsa/internal/platform"
 	"balsa/log/vfs"
+	"balsa/raft"
 	"balsa/server"
 	"balsa/server/config"
 	"balsa/test/internal/check"
@@ -36,7 +38,8 @@ type node struct {
 	boots   atomic.Int32 // of the machine, after the first
 	serving atomic.Pointer[broker]
 
-	replaced atomic.Pointer[node] // the machine before the last lost disk; may be nil
+	replaced atomic.Pointer[node]      // the machine before the last lost disk; may be nil
+	image    atomic.Pointer[disk.Disk] // of plan.TakeImage; may be nil
 }
 
 // broker is a process of a node.
@@ -147,7 +150,9 @@ func (n *node) ended(in *instance) bool {
 	}
 	w.Note("%s has ended: %v", in.name, b.err)
 	switch diskFaults := w.hasDiskFaults(); {
-	case !in.asked.Load() && !diskFaults:
+	case errors.Is(b.err, raft.ErrForgot) && n.harm.lostData.Load():
+		w.Cover("rollback", "noticed")
+	case errors.Is(b.err, raft.ErrForgot), !in.asked.Load() && !diskFaults:
 		w.Violate(check.Crash, "%s has ended by itself: %v", in.name, b.err)
 	case b.err != nil && !diskFaults:
 		w.Violate(check.Crash, "%s has stopped with an error: %v", in.name, b.err)

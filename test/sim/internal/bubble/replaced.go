@@ -7,16 +7,34 @@ import (
 	"balsa/raft"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/disk"
+	"balsa/test/sim/internal/plan"
 )
 
 // keepOldMachine saves a node's machine before its disk is replaced. No process may use the disk.
 func (w *World) keepOldMachine(n *node) {
-	old, config := w.newNode(n.id), n.disk.Config
-	config.Dir += fmt.Sprint("-old", n.boots.Load())
-	old.name, old.disk, old.machine.ended = fmt.Sprint("old", n.id), disk.New(config), old.endedAsReplaced
+	old := w.newNode(n.id)
+	old.name, old.disk, old.machine.ended = fmt.Sprint("old", n.id), n.copyDisk("old"), old.endedAsReplaced
 	old.joins.Store(n.joins.Load())
-	w.must(n.disk.CopyTo(old.disk))
 	n.replaced.Store(old)
+}
+
+// copyDisk returns a copy of a node's disk, which must not change meanwhile.
+func (n *node) copyDisk(name string) *disk.Disk {
+	config := n.disk.Config
+	config.Dir += fmt.Sprint("-", name, n.boots.Load())
+	copied := disk.New(config)
+	n.world.must(n.disk.CopyTo(copied))
+	return copied
+}
+
+// comeBack prepares the start of a node whose disk was wiped. how is the value of plan.LoseDisk.
+func (n *node) comeBack(how int64) {
+	switch image := n.image.Load(); {
+	case how == plan.FromImage && image != nil:
+		n.world.must(image.CopyTo(n.disk))
+	case how != plan.WithoutJoin || n.world.plan.Grown: // the founder of a grown cluster knows no peers
+		n.joins.Store(true)
+	}
 }
 
 // bootOldMachine kills a node, and starts the machine that it has replaced at the same address. It

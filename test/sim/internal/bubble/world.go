@@ -96,7 +96,9 @@ func (w *World) Run(ctx context.Context) director.Result {
 	} else if healed {
 		w.inspect()
 	}
-	if healed {
+	if healed && w.plan.RecoverAt > 0 {
+		w.recoverImages(ctx, takeImages())
+	} else if healed {
 		w.compareWithSingle(ctx)
 	}
 	result := w.Result()

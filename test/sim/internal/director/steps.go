@@ -49,6 +49,7 @@ func (d *Director) take(s plan.Step) {
 		}
 	}
 	nodes := d.targets(s, actor, random)
+	defer d.stay(s, nodes)()
 	d.Cluster.Note("begins at nodes %v: %v", nodes, s)
 	heal := d.Cluster.Inflict(s, nodes)
 	release()

@@ -30,10 +30,12 @@ func New(seed uint64) Plan {
 	g := newGenerator(seed)
 	g.archive()
 	g.accident()
+	g.outages()
 	return g.sorted()
 }
 
-// WithoutArchive returns the plan of a seed without an archive and the steps that come with it.
+// WithoutArchive returns the plan of a seed without an archive and its steps, and without the outages that
+// need simulated disks.
 func WithoutArchive(seed uint64) Plan { return newGenerator(seed).sorted() }
 
 func newGenerator(seed uint64) *generator {

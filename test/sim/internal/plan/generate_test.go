@@ -34,11 +34,12 @@ func TestAnArchiveOnlyAddsToAPlan(t *testing.T) {
 	archives := 0
 	for seed := range uint64(seeds) {
 		p, plain := New(seed), WithoutArchive(seed)
-		if p.Archive != nil {
-			archives++
-			p.Steps = slices.DeleteFunc(p.Steps, func(s Step) bool { return !slices.Contains(plain.Steps, s) })
-			p.Archive, p.Work = nil, p.Work[:len(plain.Work)]
+		if p.Archive == nil {
+			continue
 		}
+		archives++
+		p.Steps = slices.DeleteFunc(p.Steps, func(s Step) bool { return !slices.Contains(plain.Steps, s) })
+		p.Archive, p.Work = nil, p.Work[:len(plain.Work)]
 		if p.String() != plain.String() {
 			t.Fatalf("got %v\nwant %v", &p, &plain)
 		}

@@ -63,7 +63,7 @@ const (
 	SlowDisk       StepKind = "slow disk"         // the time for each write
 	FailDisk       StepKind = "failing disk"      // the percentage of writes that fail
 	FullDisk       StepKind = "full disk"         // the percentage of the reserve that is left
-	LoseDisk       StepKind = "lost disk"
+	LoseDisk       StepKind = "lost disk"         // how the node comes back, see WithJoin
 	Damage         StepKind = "damaged replica"
 	Isolate        StepKind = "isolation" // from all nodes; clients still reach a node
 	CutIn          StepKind = "cut of incoming packets"
@@ -83,6 +83,15 @@ const StallAppends StepKind = "stalled appends"
 
 // OldMachine runs a node's disk from before LoseDisk in place of the new one. Only a story has it.
 const OldMachine StepKind = "replaced machine in place"
+
+// Only stories have these. TakeImage saves the disks for a later LoseDisk, and harms nothing.
+const (
+	TakeImage StepKind = "disk image"
+	HangDisk  StepKind = "hung disk"
+)
+
+// StoryFaults lists the faults that only stories have.
+func StoryFaults() []StepKind { return []StepKind{StallAppends, OldMachine, TakeImage, HangDisk} }
 
 // The faults of the archive's store, as some nodes see it. A comment names the meaning of
 // Step.Value.
@@ -148,7 +157,7 @@ func Operations() []StepKind {
 
 // IsFault reports whether k is a fault.
 func (k StepKind) IsFault() bool {
-	return slices.Contains(Faults(), k) || k == OldMachine || k.IsStall() || k.IsStoreFault()
+	return slices.Contains(Faults(), k) || slices.Contains(StoryFaults(), k) || k.IsStoreFault()
 }
 
 // IsStoreFault reports whether k is a fault of the store.

@@ -31,6 +31,9 @@ type Plan struct {
 	Archive  *Archive `json:",omitempty"` // nil: the cluster has none
 	Work     []Work
 	Steps    []Step // by time
+
+	// RecoverAt is the time of the load at which images are taken for a recovery. 0: there is none.
+	RecoverAt time.Duration `json:",omitempty"`
 }
 
 // Settings are those of the machines, the brokers and the topics.
@@ -135,6 +138,8 @@ func (s Step) String() string {
 	case FailDisk, FullDisk, Reset, DropAnswers, Silence, FailStore, LoseStoreAnswers, DropPuts, ChangePuts,
 		ForgetPuts:
 		text += fmt.Sprintf(", %d %%", s.Value)
+	case LoseDisk:
+		text += []string{WithoutJoin: ", back without --join", FromImage: ", back from its image"}[s.Value]
 	case LoseObjects:
 		text += fmt.Sprintf(", %s", s.Lost)
 	}
@@ -146,6 +151,9 @@ func (p *Plan) String() string {
 	fmt.Fprintf(&b, "seed %d, order %d: %d nodes (%d founders), %d replicas, %v of load\n  %+v\n", p.Seed, p.Order, p.Nodes, p.Founders(), p.Replicas, p.Duration, p.Settings)
 	if p.TickAt > 0 {
 		fmt.Fprintf(&b, "  schedules tick at %v\n", p.TickAt)
+	}
+	if p.RecoverAt > 0 {
+		fmt.Fprintf(&b, "  two nodes are lost at %v, and the others recover\n", p.RecoverAt)
 	}
 	if p.Archive != nil {
 		fmt.Fprintf(&b, "  archive: %+v\n", *p.Archive)

@@ -99,6 +99,9 @@ func (c *Client) Kafka() *kgo.Client {
 	return c.kafka
 }
 
+// Dial returns the network of the client's machine.
+func (c *Client) Dial() platform.Dial { return c.dial }
+
 // Admin returns Kafka for administrative requests.
 func (c *Client) Admin() *kadm.Client { return kadm.NewClient(c.Kafka()) }
 

@@ -1,0 +1,102 @@
+package bubble
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"balsa/internal/platform"
+	"balsa/internal/rules/recoveryplan"
+	"balsa/log/vfs"
+	"balsa/server"
+	"balsa/test/internal/check"
+	"balsa/test/sim/internal/work"
+)
+
+// survivorLag is how far a replica is behind at most in a plan with a recovery.
+const survivorLag = 4 * time.Second
+
+// recoverImages starts the images of all nodes but two, and recovers that cluster. The lost machines then
+// return for a moment, and are replaced. The data is checked as that of a restore.
+func (w *World) recoverImages(ctx context.Context, c *images) {
+	defer func() { w.Add(c.Result()) }()
+	all := c.members
+	first := int(w.plan.Seed) % len(all)
+	lost := []*node{all[first], all[(first+1)%len(all)]}
+	c.members = slices.DeleteFunc(slices.Clone(all), func(n *node) bool { return slices.Contains(lost, n) })
+	loss := check.Loss{At: c.taken, Safe: c.taken - survivorLag, Restored: w.Env.History.Now()}
+	c.begin(w)
+	recovered := c.Afterwards(ctx, check.NoRestore, func(client *work.Client) error {
+		done, err := c.recover(client, lost)
+		if err != nil {
+			return err
+		}
+		for _, n := range lost {
+			if err := c.replaceLost(n, done.HasWork()); err != nil {
+				return err
+			}
+		}
+		c.mu.Lock()
+		c.members = all
+		c.mu.Unlock()
+		return c.CheckRestored(client, loss, c.plan.Work)
+	})
+	if recovered {
+		c.inspect()
+	}
+}
+
+// recover runs `balsa cluster recover --execute`. Its first attempts are cut short in some runs.
+func (c *images) recover(client *work.Client, lost []*node) (planned recoveryplan.Plan, err error) {
+	at, on := c.memberNodes()[0], platform.Platform{FS: vfs.NewMem(), Dial: client.Dial()}
+	q := recoveryplan.Request{Lost: []int32{lost[0].id, lost[1].id}}
+	ask := func(ctx context.Context) (recoveryplan.Plan, error) {
+		return server.RecoverOn(ctx, on, at.config(""), peerAddress(at.id), q)
+	}
+	err = client.Await("plan the recovery", func(ctx context.Context) (err error) {
+		planned, err = ask(ctx)
+		return err
+	})
+	if q.Execute = true; err != nil {
+		return planned, err
+	}
+	if c.plan.Seed%2 == 0 {
+		interrupted, cancel := context.WithTimeout(client.Ctx, time.Duration(c.plan.Seed%400)*c.plan.Settings.Fsync)
+		_, _ = ask(interrupted)
+		cancel()
+		at.end(at.process(), !c.plan.Settings.LazyFlush)
+		at.start()
+	}
+	return planned, client.Await("recover", func(context.Context) error {
+		done, err := ask(client.Ctx)
+		if c.Note("the recovery has ended with %v: %+v", err, done); err != nil {
+			return err
+		}
+		for what, did := range map[string]bool{
+			"run": true, "metadata": done.MetadataFrom != nil,
+			"ended a transaction": done.Transactions > 0, "moved an offset": done.Offsets > 0,
+		} {
+			if did {
+				c.Cover("recovery", what)
+			}
+		}
+		return nil
+	})
+}
+
+// replaceLost starts a lost node with an empty disk. If it was shut out, its old machine must first end.
+func (c *images) replaceLost(n *node, shutOut bool) error {
+	if shutOut {
+		c.keepOldMachine(n)
+		old := n.replaced.Load()
+		if old.start(); !eventually(func() bool { return old.process() == nil }) {
+			return fmt.Errorf("the lost node %d keeps running", n.id)
+		}
+	}
+	n.disk.Wipe()
+	n.joins.Store(true)
+	n.harm.lostData.Store(true)
+	n.start()
+	return nil
+}
