@@ -16,9 +16,9 @@ import (
 
 // Standing is the state of a replica that decides whether it can be elected.
 type Standing struct {
-	Voters  []NodeID `json:"voters,omitempty"` // nil if the replica is closed
+	Voters  []NodeID `json:"voters,omitempty"`
 	Joining bool     `json:"joining,omitempty"`
-	Led     bool     `json:"led,omitempty"` // it hears a leader
+	Leads   bool     `json:"leads,omitempty"` // it leads, and hears a majority
 	// Incomplete says that the replica has a leader's state, but not yet the entries that lead to it.
 	Incomplete bool      `json:"incomplete,omitempty"`
 	Term       uint64    `json:"term"`
@@ -33,7 +33,8 @@ func (s *Standing) end() logEnd { return logEnd{term: uint64(s.LastEpoch), index
 
 // Standing returns that of an open replica.
 func (g *Group) Standing() Standing {
-	s := Standing{Voters: g.Voters(), Joining: g.Joining(), Led: g.hearsLeader(), Term: g.raft.CurrentTerm()}
+	s := Standing{Voters: g.Voters(), Joining: g.Joining(), Term: g.raft.CurrentTerm()}
+	s.Leads = g.leads() && g.majorityAlive(s.Voters) && g.keepsMajority()
 	var applied log.Index
 	if g.state != nil {
 		g.state.mu.Lock()
@@ -57,8 +58,20 @@ func (h *Host) Standing(id GroupID, plog *log.Log, checkpoint log.Checkpoint) (S
 		return s, nil
 	}
 	p, err := decodePosition(checkpoint.State)
+	if err != nil {
+		return s, err
+	}
+	state := &replicaState{plog: plog, store: &entryStore{plog: plog}}
+	state.setConfig(p.config, p.configIndex)
+	state.store.applied.Store(uint64(p.index))
+	members, _ := state.storedMembers() // none if the log cannot be read
+	for _, m := range members.Servers {
+		if m.Suffrage == hraft.Voter {
+			s.Voters = append(s.Voters, parseNode(string(m.ID)))
+		}
+	}
 	s.Incomplete = p.machineIndex > s.LastIndex
-	return s, err
+	return s, nil
 }
 
 // versionMargin is the number of no-ops before the command of Force. Other groups may know versions of the
@@ -66,7 +79,7 @@ func (h *Host) Standing(id GroupID, plog *log.Log, checkpoint log.Checkpoint) (S
 const versionMargin = 1000
 
 // Force makes this replica the only voter of its group, and waits until it leads. All its entries then
-// count as committed. It fails if the replica hears a leader, or its log has changed since seen.
+// count as committed. It fails if the replica leads a majority, or its log has changed since seen.
 //
 // term must be later than all terms of the group, and no majority of the former voters may ever elect a
 // leader. In the metadata group, command is appended together with the change.
@@ -74,7 +87,7 @@ func (g *Group) Force(ctx context.Context, seen Standing, term uint64, command [
 	if err := checkTerm(term); err != nil {
 		return err
 	}
-	if now := g.Standing(); now.Led || now.Incomplete || now.end() != seen.end() || now.Term >= term {
+	if now := g.Standing(); now.Leads || now.Incomplete || now.end() != seen.end() || now.Term >= term {
 		return fmt.Errorf("the replica of group %s on node %d has changed meanwhile", g.id, g.host.node)
 	}
 	answer, err := g.deliver(hraft.RPC{Command: g.forcedAppend(seen.end(), term, command)})
@@ -85,7 +98,7 @@ func (g *Group) Force(ctx context.Context, seen Standing, term uint64, command [
 		return err
 	}
 	g.logger.Warn("an operator has made this replica the only voter", "last index", seen.LastIndex, "epoch", term)
-	for g.Campaign(); !g.Leadership().Ready; {
+	for g.Campaign(); !g.Leadership().Ready || uint64(g.Leadership().Epoch) < term; {
 		if !timers.Sleep(ctx, transferPoll) {
 			return fmt.Errorf("wait for the election of group %s: %w", g.id, ctx.Err())
 		}

@@ -257,6 +257,7 @@ func (in *inbound) heartbeats(f frame) {
 	}
 	body := wire.Encoder{B: make([]byte, 0, 1+n*(1+appendResponseLen))}
 	status := in.host.status()
+	status.draining = status.draining || in.host.declines.Load() && !in.caller.offersRoster
 	status.Fields(body.Fields())
 	deadline := time.NewTimer(beatGrace)
 	defer deadline.Stop()

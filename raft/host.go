@@ -70,6 +70,8 @@ type Host struct {
 	incarnation  uint64
 	draining     atomic.Bool
 	withdrawn    atomic.Bool
+	declines     atomic.Bool  // see DeclineLeaderships
+	uninvited    atomic.Bool  // see DeclineAdmission
 	cutTime      atomic.Int64 // see PlanCut, in ns since 1970; 0: none
 	stable       *stableDB
 	roster       *rosterStore

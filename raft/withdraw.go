@@ -6,6 +6,10 @@ import "slices"
 // its replicas neither lead, vote nor acknowledge. Its peers treat it as dead, but Call still works.
 func (h *Host) Withdraw(withdrawn bool) { h.withdrawn.Store(withdrawn) }
 
+// DeclineLeaderships keeps peers of releases up to 0.4 from handing leaderships to this node. Later releases
+// know the reason, and decide by themselves.
+func (h *Host) DeclineLeaderships(declines bool) { h.declines.Store(declines) }
+
 // Stalled reports whether a write of any replica has been under way for more than five seconds.
 func (h *Host) Stalled() bool {
 	return slices.ContainsFunc(h.openGroups(), func(g *Group) bool { return g.disk.hangs() })

@@ -47,6 +47,8 @@ func (s *Server) unavailable() string {
 		return s.diskCondition().Problem(int32(s.node)) + ", so it serves no clients"
 	case s.isReady():
 		return ""
+	case s.members.Obstacle() != "" && s.needsLogin(): // the caller has not logged in
+		return "the node has lost data, and cannot join by itself: see its log"
 	case s.members.Obstacle() != "":
 		return s.members.Obstacle()
 	case s.Controller() == raft.NoNode:

@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"sync"
 
 	"balsa/internal/httpserver"
 	"balsa/server/config"
@@ -24,6 +25,7 @@ type frontEnds struct {
 	gateway     *gateway.Gateway   // lets the front ends in this process reach every node
 	sqs         *httpserver.Server // nil without config.SQSListen
 	sqsHandler  *sqs.Handler       // likewise
+	forwarded   sync.Map           // the context.CancelFunc of each sqsRequest under way, by its ID
 	admin       *httpserver.Server // for administrators, probes and Prometheus; nil: there is none
 
 	amqp         *amqpserver.Server

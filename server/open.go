@@ -214,6 +214,7 @@ func (s *Server) watchBrokers(leaders *leadership.Table) {
 		Metadata: s.metadata,
 		Replicas: s.manager,
 		Outages:  s.leaders.Outages,
+		InSync:   s.leaders.InSync,
 		Watch:    s.machine.Watch,
 		Control:  s.controller.Do,
 		Serving:  s.isReady,

@@ -42,6 +42,7 @@ func (s *Server) openHost() error {
 		}
 		return err
 	}
+	host.DeclineAdmission(s.identity.Unasked()) // until the controller has found no obstacle
 	s.host, s.relay = host, leadership.NewRelay(host, host.Alive)
 	s.peers = peer.NewWithState(s.relay, peer.State{
 		Process: host.Incarnation,

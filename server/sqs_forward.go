@@ -21,6 +21,10 @@ import (
 const sqsService peer.Service[sqsRequest, sqsResponse] = peer.SQS
 
 type sqsRequest struct {
+	ID uint64 `json:"id"`
+	// Cancel ends the request with this ID, because its client has gone. It would otherwise lock messages for nobody.
+	Cancel bool `json:"cancel,omitempty"`
+
 	Method string      `json:"method"`
 	Host   string      `json:"host"`
 	URI    string      `json:"uri"`
@@ -43,7 +47,10 @@ func (s *Server) forwardSQS(w http.ResponseWriter, r *http.Request, body []byte)
 	if _, forwarded := w.(*httpserver.Recording); forwarded || !s.storage.health.Withdrawn() {
 		return false
 	}
-	request := sqsRequest{r.Method, r.Host, r.URL.RequestURI(), r.Header, body, r.RemoteAddr, r.TLS != nil}
+	request := sqsRequest{
+		ID: rand.Uint64(), Method: r.Method, Host: r.Host, URI: r.URL.RequestURI(), Header: r.Header, Body: body,
+		Client: r.RemoteAddr, TLS: r.TLS != nil,
+	}
 	brokers := s.leaders.Brokers()
 	for _, i := range rand.Perm(len(brokers)) {
 		if brokers[i] == s.node || !s.host.Accepts(brokers[i]) {
@@ -54,6 +61,8 @@ func (s *Server) forwardSQS(w http.ResponseWriter, r *http.Request, body []byte)
 			continue // after any other error the request may have had its effect
 		}
 		if err != nil {
+			cancel := sqsRequest{ID: request.ID, Cancel: true}
+			_, _ = peer.Call(context.WithoutCancel(r.Context()), s.peers, brokers[i], sqsService, cancel)
 			return false
 		}
 		maps.Copy(w.Header(), response.Headers)
@@ -73,7 +82,16 @@ func (s *Server) serveForwardedSQS(ctx context.Context, _ raft.NodeID, q sqsRequ
 		return response, gateway.ErrUntrusted
 	case !s.isReady():
 		return response, errors.New(s.unavailable())
+	case q.Cancel:
+		if cancel, ok := s.frontEnds.forwarded.Load(q.ID); ok {
+			cancel.(context.CancelFunc)()
+		}
+		return response, nil
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.frontEnds.forwarded.Store(q.ID, cancel)
+	defer s.frontEnds.forwarded.Delete(q.ID)
 	r, err := http.NewRequestWithContext(ctx, q.Method, q.URI, bytes.NewReader(q.Body))
 	if err != nil {
 		return response, err

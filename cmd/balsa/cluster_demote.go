@@ -18,8 +18,8 @@ type clusterDemoteCmd struct {
 
 // Help is shown below the flags.
 func (c *clusterDemoteCmd) Help() string {
-	return `The node hands over its partitions, groups and the role of controller. It keeps its replicas, and leads
-only if no other node can. That lasts through restarts, until --undo.
+	return `The node hands over its partitions, groups and the role of controller. It keeps its replicas, and hands
+over any election that it wins. That lasts through restarts, until --undo.
 The command fails if no leadership has moved for --timeout.`
 }
 

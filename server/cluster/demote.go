@@ -15,6 +15,6 @@ func (img *Image) Demoted(id raft.NodeID) bool {
 func demoteDef() ConfigDef {
 	return ConfigDef{
 		Name: nodestate.DemoteConfig, Type: typeBool, Default: "false", Dynamic: true, Hidden: true,
-		Doc: "The broker keeps its replicas, but leads only if no other one can. Set by `balsa cluster demote`.",
+		Doc: "The broker keeps its replicas, but hands its leaderships over. Set by `balsa cluster demote`.",
 	}
 }

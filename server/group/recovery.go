@@ -22,6 +22,17 @@ func (l *Leader) LimitOffsets(end verdict.End) (moved int, done bool) {
 				}
 			}
 		}
+		for topic, partitions := range sorted(g.pending) {
+			for partition, pending := range sorted(partitions) {
+				for _, p := range pending {
+					if !p.superseded && p.offset.limit(end, partition) {
+						commit := offsetCommitted{id, topic, partition, p.offset, l.state.metadata}
+						epoch := l.state.producers[p.producerID].epoch
+						records = append(records, offsetPending{p.producerID, epoch, commit})
+					}
+				}
+			}
+		}
 		if done = done && len(records) == 0; l.writing[id] > 0 {
 			continue
 		}

@@ -21,6 +21,8 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/store"
 	"balsa/internal/histogram"
+	"balsa/internal/rules/nodestate"
+	"balsa/protocol"
 	"balsa/server/coordinator"
 	"balsa/server/handler"
 	"balsa/server/trace"
@@ -51,7 +53,11 @@ func busy() Node {
 				DeadLetters: map[string]int64{"jobs.dead": 4},
 			}
 		},
-		AMQP: func() (map[string]int64, int, int, int) { return map[string]int64{"published": 7}, 3, 2, 1 },
+		AMQP:          func() (map[string]int64, int, int, int) { return map[string]int64{"published": 7}, 3, 2, 1 },
+		DiskCondition: func() nodestate.Condition { return nodestate.Slow },
+		Certificates: func() []protocol.Certificate {
+			return []protocol.Certificate{{File: "node.pem", NotAfter: time.Unix(90, 0), RenewBy: time.Unix(76, 0)}}
+		},
 		Schedules: func() Schedules {
 			return Schedules{Sent: 5, Skipped: 2, Failures: 3, Next: []NextTick{{Queue: "jobs", Schedule: "nightly", Time: time.Unix(60, 0)}}}
 		},

@@ -25,6 +25,9 @@ type Remains struct {
 	Damaged    bool   `json:"damaged,omitempty"`
 }
 
+// HasEntries reports whether there is a log with entries. r may be nil.
+func (r *Remains) HasEntries() bool { return r != nil && r.LastIndex > 0 }
+
 // StoredLogs returns the groups that have a log in a data directory.
 func StoredLogs(fs vfs.FS, dir string) (ids []raft.GroupID, err error) {
 	names, err := fs.ReadDir(path.Join(dir, LogsDir))
@@ -73,8 +76,8 @@ func (m *Manager) describe(r *Remains) error {
 	m.mu.RLock()
 	reason := m.aside[r.Group].reason
 	m.mu.RUnlock()
-	if reason != nil && !errors.Is(reason, raft.ErrOutdated) {
-		return reason
+	if reason != nil && (!errors.Is(reason, raft.ErrOutdated) || errors.Is(reason, log.ErrCorrupt)) {
+		return reason // opening a log that has lost files would create them
 	}
 	plog, checkpoint, err := m.openLog(path.Join(m.logsDir, r.Group.String()), shardConfig) // nothing is appended
 	if err != nil {
@@ -94,17 +97,12 @@ func (r *Remains) describeEnd(plog *log.Log) {
 	}
 }
 
-// Salvage opens a replica that is set aside, for raft.Group.Force. An outdated one keeps its log,
-// unless discard is set. A damaged one opens only then.
-func (m *Manager) Salvage(id raft.GroupID, discard bool) (*raft.Group, error) {
+// Salvage returns the group of a replica, for raft.Group.Force. It opens the replica if that is outdated.
+func (m *Manager) Salvage(id raft.GroupID) (*raft.Group, error) {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
-	if occurrence, _ := m.Damaged(id); occurrence != 0 {
-		err := m.Host.Salvage(id)
-		if discard {
-			err = m.discard(id, m.Host.Leave)
-		}
-		if err != nil {
+	if m.isAside(id) {
+		if err := m.Host.Salvage(id); err != nil {
 			return nil, err
 		}
 		m.openAll(m.image.Load(), []raft.GroupID{id})
@@ -115,13 +113,31 @@ func (m *Manager) Salvage(id raft.GroupID, discard bool) (*raft.Group, error) {
 	return nil, fmt.Errorf("node %d cannot open its replica of %s: see its log", m.Node, id)
 }
 
-// DropIncomplete empties a replica whose state is ahead of its log, before its group is revived without it.
-// The new leader may never have the entries of that state.
-func (m *Manager) DropIncomplete(id raft.GroupID) error {
+// ClearUnusable prepares a replica for the revival of its group. It empties one whose state is ahead of its
+// log, because the new leader may never have those entries. If the group begins anew, it also empties a
+// damaged one. Those files may be the last copy, so it keeps them under another name.
+func (m *Manager) ClearUnusable(id raft.GroupID, anew bool) error {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
 	if r := m.lookup(id); r != nil && r.group.Standing().Incomplete {
 		return m.reopen(r, m.image.Load())
 	}
+	if occurrence, _ := m.Damaged(id); occurrence == 0 || !anew {
+		return nil
+	}
+	dir := path.Join(m.logsDir, id.String())
+	kept := fmt.Sprint(dir, ".damaged-", m.Now().Unix())
+	if err := m.FS.Rename(dir, kept); err == nil {
+		m.Logger.Warn("the files of a damaged replica are kept until you delete them", "dir", kept)
+	} else if !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if err := m.FS.SyncDir(m.logsDir); err != nil {
+		return err
+	}
+	if err := m.Host.Leave(id); err != nil {
+		return err
+	}
+	m.openAll(m.image.Load(), []raft.GroupID{id})
 	return nil
 }

@@ -37,7 +37,7 @@ func (s *State) Outcomes() func(p Partition, producerID int64, epoch int16) verd
 		switch {
 		case bumped && epoch != t.Epoch-1, !bumped && epoch != t.Epoch:
 			return verdict.Abort
-		case added && (t.Status == Ongoing || t.Status == PrepareCommit):
+		case added && (t.Status == Ongoing || t.Status.prepared()):
 			return verdict.Pending
 		case bumped && t.Status == CompleteCommit: // without the bump it may be a later transaction
 			return verdict.Commit

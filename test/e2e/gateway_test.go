@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/platform"
 	"balsa/log/batch"
 	"balsa/protocol/queue"
 	"balsa/server"
@@ -29,7 +31,15 @@ import (
 // inProcess starts brokers in this process. before is called for each before it runs.
 func inProcess(t *testing.T, n int, change func(*config.Config), before ...func(*server.Server)) []*server.Server {
 	t.Helper()
-	ports, err := harness.FreePorts(n)
+	return inProcessOn(t, slices.Repeat([]platform.Platform{platform.OS()}, n), change, before...)
+}
+
+// inProcessOn is inProcess with one broker on each platform.
+func inProcessOn(
+	t *testing.T, on []platform.Platform, change func(*config.Config), before ...func(*server.Server),
+) []*server.Server {
+	t.Helper()
+	ports, err := harness.FreePorts(len(on))
 	must(t, err)
 	var peers []config.Peer
 	for i, port := range ports {
@@ -48,7 +58,7 @@ func inProcess(t *testing.T, n int, change func(*config.Config), before ...func(
 		c := config.Default()
 		c.NodeID, c.Peers, c.PeerListen, c.Listen, c.DataDir = p.ID, peers, p.Address, "127.0.0.1:0", filepath.Join(dir, strconv.Itoa(i))
 		change(&c)
-		brokers[i], err = server.New(c, slog.New(slog.DiscardHandler))
+		brokers[i], err = server.NewOn(on[i], c, slog.New(slog.DiscardHandler))
 		must(t, err)
 		for _, prepare := range before {
 			prepare(brokers[i])

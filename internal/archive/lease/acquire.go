@@ -224,6 +224,8 @@ func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, waits 
 	case h.copiedPeer != nil:
 		return false, suspicion(fmt.Sprintf("node %d of its cluster is a copy of the past, so this node may be one too. "+
 			"If only that node was rolled back, let it join with an empty data directory", *h.copiedPeer))
+	case inherits && (Promote{ID: cluster.Promotion}).IsRecovery() && cluster.Promotion != h.claim.Promotion.ID:
+		return false, suspicion("its cluster was recovered, and no node has a disk that knows its lease")
 	case inherits:
 		return false, errors.New("this node has a new disk, and waits until another node has its lease")
 	}

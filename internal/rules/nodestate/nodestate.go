@@ -62,7 +62,8 @@ func (c Condition) Remedy() string {
 	case Full:
 		return "delete topics, shorten their retention, or add space"
 	case Lost:
-		return "stop the node, mount its volume again or empty its data directory, and start it"
+		return "put the files or the volume back, and restart the node; " +
+			"if they are gone, see docs/cluster.md#replace-a-lost-disk"
 	default:
 		return "see `dmesg` there, and repair or replace the disk; the node returns when the disk works"
 	}

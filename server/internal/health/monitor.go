@@ -127,14 +127,20 @@ func (m *Monitor) check(ctx context.Context) {
 	switch {
 	case is == was, is == nodestate.Full && p.err == nil: // resources.Disk logs a lack of space
 	case is != nodestate.Healthy:
+		cause := slog.Duration("slowest fsync", p.slowest(time.Now()).Round(time.Millisecond))
+		if p.err != nil {
+			cause = slog.Any("err", p.err)
+		}
 		m.config.Logger.Error("the disk is unhealthy",
-			"condition", is, "dir", m.config.Dir, "err", p.err, "remedy", is.Remedy())
+			"condition", is, "dir", m.config.Dir, cause, "remedy", is.Remedy())
 	case was != nodestate.Full:
 		m.config.Logger.Info("the disk is healthy again", "dir", m.config.Dir)
 	}
 	if is != nodestate.Healthy || is != was || p.fastest() >= slowLimit {
 		m.exchange(ctx)
-		m.withdraw(shouldWithdraw(is, m.Withdrawn(), m.config.Voters(), m.others()))
+		self, all := m.config.Peers.Node(), m.others()
+		all[self] = m.report()
+		m.withdraw(shouldWithdraw(self, m.Withdrawn(), m.config.Voters(), all))
 	}
 }
 
@@ -180,7 +186,7 @@ func (m *Monitor) exchange(ctx context.Context) {
 func (m *Monitor) report() report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return report{m.condition, m.probes.slowest(time.Now())}
+	return report{m.condition, m.probes.slowest(time.Now()), m.probes.fastest()}
 }
 
 func (m *Monitor) record(node raft.NodeID, r report) {

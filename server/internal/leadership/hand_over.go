@@ -53,6 +53,7 @@ func (b *balancer) successor(g *raft.Group, candidates []raft.NodeID, own fitnes
 	for _, n := range candidates {
 		switch f := b.fitness(n); {
 		case n == b.node || f < best || !slices.Contains(voters, n) || !g.CaughtUp(n):
+		case (own == impaired || own == slow) && !b.records.of(n).stable(time.Now()): // its disk may be as bad
 		case f > best:
 			best, fittest = f, []raft.NodeID{n}
 		default:
@@ -76,7 +77,8 @@ func (v *View) HandOver(ctx context.Context) {
 // stay if all nodes are alike. A withdrawn node cannot hand over: the others elect its successors.
 func (v *View) yield(ctx context.Context) {
 	b := v.balancer
-	if own := b.fitness(v.node); own > absent && own <= demoted && !v.health.Withdrawn() {
+	own := b.fitness(v.node)
+	if v.host.DeclineLeaderships(own <= demoted); own > absent && own <= demoted && !v.health.Withdrawn() {
 		if moved := v.handOver(ctx, own); moved > 0 {
 			b.logger.Info("handed over leaderships to fitter nodes",
 				"partitions", moved, "disk", b.disk(v.node).Predicate(), "demoted", b.isDemoted(v.node))
@@ -97,6 +99,9 @@ func (v *View) handOver(ctx context.Context, own fitness) int {
 		}
 		return b.successor(g, replicas, own)
 	})
+	if own != absent && b.failedWithin(raft.MetadataGroup, yieldPause) {
+		return moved
+	}
 	for candidates := v.Brokers(); v.Controller() == v.node && ctx.Err() == nil; {
 		to := b.successor(v.metadata.Group, candidates, own)
 		if to == raft.NoNode || b.move(ctx, v.metadata.Group, to) {

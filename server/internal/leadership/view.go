@@ -173,7 +173,7 @@ func (v *View) State(node raft.NodeID) nodestate.State {
 	r, s := v.balancer.records.of(node), nodestate.State{Disk: v.health.Of(node), Demoted: v.Image().Demoted(node)}
 	if !v.Alive(node) {
 		s.DownSince, s.DownEarlier = r.downSince, !r.seen
-	} else if !r.wellSince.IsZero() && r.flaps(time.Now()) {
+	} else if !r.wellSince.IsZero() && r.flaps(time.Now()) && len(v.ledBy(node)) == 0 {
 		s.LeadsFrom = r.probationEnd()
 	}
 	return s

@@ -100,6 +100,7 @@ type joins struct {
 	image    func() *cluster.Image
 	cluster  func() string      // id of this broker's cluster; empty if unknown
 	leader   func() raft.NodeID // of the metadata group
+	inSync   func(raft.NodeID, cluster.TopicID, int32) bool
 	serving  func() bool
 	logger   *slog.Logger
 	problems throttle.LogLines[string]
@@ -113,7 +114,7 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		Version: joinVersion, ClusterID: image.ClusterID, Registered: registered || image.Unregistered[r.Node], Peers: j.addresses(image),
 	}
 	if r.Ask || r.Unasked {
-		answer.Obstacle = obstacle(image, r)
+		answer.Obstacle = j.obstacle(image, r)
 	}
 	switch {
 	case r.Ask:
@@ -205,6 +206,8 @@ func (j *joins) askSeeds(ctx context.Context) {
 			continue
 		}
 		if err == nil {
+			j.refusal.Store(nil)
+			j.host.DeclineAdmission(false)
 			return
 		}
 		problem := fmt.Sprintf("%s: %v", seed, err)

@@ -20,6 +20,7 @@ type Config struct {
 	Metadata *raft.Metadata
 	Replicas *partition.Manager
 	Outages  Outages
+	InSync   func(raft.NodeID, cluster.TopicID, int32) bool
 	// Watch returns the metadata, and a channel that is closed when it changes.
 	Watch func() (*cluster.Image, <-chan struct{})
 	// Control sends a request to the controller.
@@ -56,7 +57,8 @@ func New(c Config) *Members {
 		node:        n.id,
 		address:     n.settings.PeerAddress(),
 		seeds:       n.seeds(),
-		unasked:     n.identity.Unasked && n.settings.Join == "",
+		unasked:     n.Unasked(),
+		inSync:      c.InSync,
 		host:        c.Host,
 		peers:       c.Peers,
 		dialer:      n.Dialer,

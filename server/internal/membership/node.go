@@ -98,6 +98,9 @@ func (n *Node) seeds() []string {
 // Joining reports whether the node started without data in a cluster that may know it.
 func (n *Node) Joining() bool { return n.identity.Joining }
 
+// Unasked reports whether the node joins because it has forgotten its data, and has no --join.
+func (n *Node) Unasked() bool { return n.identity.Unasked && n.settings.Join == "" }
+
 // ClusterID returns the id of the cluster to which this node's data belongs, or an empty string if
 // it is not known yet.
 //

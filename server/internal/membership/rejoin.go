@@ -74,30 +74,39 @@ func isKnown(d peer.Dialer, self placement, others []string) (known bool, err er
 	return known, nil
 }
 
-// obstacle returns the reason why only an operator may replace the directory of a node, or "".
-func obstacle(image *cluster.Image, r joinRequest) string {
-	var held, needed int64
+// obstacle returns the reason why only an operator may replace the directory of a node, or "". A question
+// gets only lasting reasons, because they end the node.
+func (j *joins) obstacle(image *cluster.Image, r joinRequest) string {
+	var held, thin, degraded int64
 	for _, t := range image.Topics {
 		if image.Routing.Queue(t.Name).IsExclusive() {
 			continue // it has ended with its connection
 		}
-		for _, p := range t.Partitions {
-			if slices.Contains(p.Replicas, r.Node) {
-				if held++; len(p.Original()) < 3 {
-					needed++
-				}
+		for number, p := range t.Partitions {
+			voters := p.Original()
+			if !slices.Contains(voters, r.Node) {
+				continue
+			}
+			lacks := func(n raft.NodeID) bool { return n == r.Node || !j.inSync(n, t.ID, int32(number)) }
+			switch held++; {
+			case len(voters) < 3:
+				thin++
+			case !r.Ask && 2*len(slices.DeleteFunc(slices.Clone(voters), lacks)) <= len(voters):
+				degraded++
 			}
 		}
 	}
 	switch b, registered := image.Brokers[r.Node]; {
 	case image.Unregistered[r.Node] && held == 0:
 		return "it was removed from the cluster"
-	case !registered:
+	case !registered: // it is new, or a recovery has shut its directory out
 		return ""
 	case b.PeerAddress != r.PeerAddress:
 		return "the cluster knows it at another address, " + b.PeerAddress
-	case needed > 0:
-		return "the others cannot rebuild its " + human.Plural(needed, "partition") + " with one or two replicas"
+	case thin > 0:
+		return "the others cannot rebuild its " + human.Plural(thin, "partition") + " with one or two replicas"
+	case degraded > 0:
+		return "the others have no majority in sync for " + human.Plural(degraded, "partition") + " at present"
 	}
 	return ""
 }

@@ -22,7 +22,7 @@ const termMargin = 1 << 12
 type replicas map[raft.NodeID]*partition.Remains
 
 // hasMajority reports whether the group has a leader, or can elect one. assigned stands in for the voters
-// of a closed replica.
+// of a replica that has never opened.
 func (all replicas) hasMajority(assigned []raft.NodeID) bool {
 	votes := func(r *partition.Remains) bool { return r != nil && r.Unreadable == "" && !r.Joining }
 	for id, candidate := range all {
@@ -35,22 +35,22 @@ func (all replicas) hasMajority(assigned []raft.NodeID) bool {
 				supporters++
 			}
 		}
-		if candidate.Led || votes(candidate) && slices.Contains(voters, id) && 2*supporters > len(voters) {
+		if candidate.Leads || votes(candidate) && slices.Contains(voters, id) && 2*supporters > len(voters) {
 			return true
 		}
 	}
 	return false
 }
 
-// best returns the node with the most up-to-date usable log, or NoNode. A joiner's log must also be longer
-// than a voter's: the image of a former sole voter may have elected itself.
+// best returns the node with the most up-to-date usable log, or NoNode. The image of a former sole voter may
+// have elected itself, so its log must also be longer.
 func (all replicas) best() raft.NodeID {
 	best := raft.NoNode
-	for _, joining := range []bool{false, true} {
+	for _, doubtful := range []bool{false, true} {
 		for _, id := range slices.Sorted(maps.Keys(all)) {
 			switch r, b := all[id], all[best]; {
-			case r.Joining != joining, r.Unreadable != "", r.Incomplete:
-			case b == nil, b.Behind(&r.Standing) && (b.Joining == joining || r.LastIndex > b.LastIndex):
+			case doubtful != (r.Joining && slices.Equal(r.Voters, []raft.NodeID{id})), r.Unreadable != "", r.Incomplete:
+			case b == nil, b.Behind(&r.Standing) && (!doubtful || r.LastIndex > b.LastIndex):
 				best = id
 			}
 		}
@@ -106,6 +106,9 @@ func (s *survey) plan(empty bool) *plan {
 			if s.image.Routing.Queue(t.Name).IsExclusive() {
 				p.stranded[id] = true // it is deleted when its connection is gone
 			} else if left := s.assigned(placed, byGroup[id]); !left.hasMajority(placed.Original()) {
+				if !left[left.best()].HasEntries() {
+					maps.Copy(left, byGroup[id]) // a node that missed a reassignment may have the last copy
+				}
 				p.add(t, id, left, empty || t.Internal())
 			}
 		}
@@ -132,21 +135,21 @@ func (p *plan) add(t *cluster.Topic, id raft.GroupID, left replicas, mayEmpty bo
 	switch r := left[node]; {
 	case obstacle != "":
 		one.Action, one.Note = recoveryplan.Stranded, obstacle
-	case r != nil && (!r.Joining || r.LastIndex > 0):
+	case r.HasEntries(), r != nil && !r.Joining:
 		one.Action, one.End = recoveryplan.Continue, int64(r.End)
 		if r.LastRecord > 0 {
 			one.LastRecord = time.UnixMilli(r.LastRecord).UTC()
 		}
-		if r.Joining {
+		if r.Joining || !slices.Contains(t.Partitions[id.Partition].Replicas, node) {
 			one.Note = "an older or unfinished copy"
 		}
 		p.revivals = append(p.revivals, revival{Group: id, Node: node, Seen: r.Standing, End: one.End})
 	case mayEmpty:
 		node = p.placeEmpty(id, left)
-		one.Action, one.Note = recoveryplan.Empty, "no usable replica is left"
+		one.Action, one.Note = recoveryplan.Empty, left.whyNone()
 		p.revivals = append(p.revivals, revival{Group: id, Node: node, Empty: true})
 	default:
-		one.Action, one.Note = recoveryplan.Stranded, "no usable replica is left"
+		one.Action, one.Note = recoveryplan.Stranded, left.whyNone()
 	}
 	if one.Node = int32(node); one.Action == recoveryplan.Stranded {
 		one.Node, p.stranded[id] = int32(raft.NoNode), true
@@ -162,6 +165,16 @@ func (all replicas) obstacle() string {
 		}
 	}
 	return ""
+}
+
+// whyNone says why no replica is usable.
+func (all replicas) whyNone() string {
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		if r := all[id]; r.Damaged {
+			return fmt.Sprintf("the replica on node %d is damaged, and its files are kept: %s", id, r.Unreadable)
+		}
+	}
+	return "no usable replica is left"
 }
 
 // placeEmpty returns the node on which a partition begins again: one of its own, if any answers.

@@ -66,7 +66,7 @@ func (n *node) serveStep(ctx context.Context, s step) (r result, err error) {
 		err = n.open(ctx, s.Open)
 	case s.Clear != nil:
 		for _, one := range s.Clear.Of {
-			err = errors.Join(err, n.Replicas.DropIncomplete(one.Group))
+			err = errors.Join(err, n.Replicas.ClearUnusable(one.Group, one.Empty))
 		}
 	case s.Revive != nil:
 		err = n.revive(ctx, s.Revive)
@@ -111,7 +111,7 @@ func (n *node) revive(ctx context.Context, all *revivals) error {
 			continue
 		}
 		running.Go(func() error {
-			g, err := n.Replicas.Salvage(r.Group, r.Empty)
+			g, err := n.Replicas.Salvage(r.Group)
 			if err != nil {
 				return err
 			}

@@ -11,6 +11,7 @@ import (
 
 // NewLogger writes structured lines: key=value for people, JSON for collectors.
 func NewLogger(w io.Writer, level, format string) *slog.Logger {
+	w = &logWriter{to: w}
 	threshold := new(slog.LevelVar) // info
 	if err := threshold.UnmarshalText([]byte(level)); err != nil {
 		threshold.Set(slog.LevelInfo)

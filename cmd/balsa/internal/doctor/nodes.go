@@ -75,8 +75,8 @@ func (e *examination) judgeNodes() []finding {
 			undo := fmt.Sprintf("after its maintenance: `balsa cluster demote %d --undo`", n.id)
 			found = append(found, warningf(undo, "node %d is demoted", n.id))
 		case n.down == "" && !n.seen.LeadsFrom.IsZero():
-			found = append(found, warningf("look for restarts and pauses in its log",
-				"node %d has failed repeatedly, so it does not lead yet", n.id))
+			found = append(found, warningf("look for restarts, pauses and disk faults in its log",
+				"node %d was away repeatedly, so it does not lead yet", n.id))
 		case n.down == "":
 		case n.visit.served():
 			found = append(found, faultf("open its port for brokers (`--peer-listen`) to the other nodes",

@@ -48,12 +48,12 @@ func printEffects(w io.Writer, p *recoveryplan.Plan) {
 		fmt.Fprintln(w, "the archive goes on in a new timeline; a backup in the old one may have the missing records")
 	}
 	if !p.Executed {
-		fmt.Fprintln(w, "this is only the plan: add --execute to carry it out")
+		fmt.Fprintln(w, "this is only the plan: stop the clients of these partitions, and add --execute")
 		return
 	}
 	fmt.Fprintf(w, "recovered: %s ended, %s moved back\n",
 		human.Plural(int64(p.Transactions), "open transaction"), human.Plural(int64(p.Offsets), "committed offset"))
-	next := "restart the clients"
+	next := "start the clients"
 	if len(p.Lost) > 0 {
 		next += ", and start node " + nodeList(p.Lost) + " with an empty data directory and --join"
 	}

@@ -29,6 +29,9 @@ func (g *generator) outages() {
 	}
 }
 
+// HasOutage reports whether the plan has one of these stories.
+func (p *Plan) HasOutage() bool { return p.Has(TakeImage) || p.Has(HangDisk) || p.RecoverAt > 0 }
+
 // ClientFailover is the time within which clients leave a node whose disk hangs.
 const ClientFailover = 20 * time.Second
 
