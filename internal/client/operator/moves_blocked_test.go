@@ -21,3 +21,10 @@ func TestBlockedMoves(t *testing.T) {
 		}
 	}
 }
+
+func TestFullDiskBlocksOnlyMovesToIt(t *testing.T) {
+	moves := Moves{{"scans", 0}: {Replicas: []int32{1, 2}, Adding: []int32{2}, Removing: []int32{1}}}
+	if got := moves.blocked([]int32{1, 2}, []int32{1, 2}); !slices.Equal(got.Nodes, []int32{2}) {
+		t.Errorf("%+v", got)
+	}
+}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/nodestate"
 	"balsa/protocol"
 )
 
@@ -34,5 +36,19 @@ func TestReachedLimits(t *testing.T) {
 	const want = "node 2 has reached the limit on filters for User:a: 3 refusals, the last 1m0s ago"
 	if got := judgeLimits(all); len(got) != 1 || got[0].Text != want || got[0].Remedy != "why" {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestOnlyStoppedNodesAreToBeStarted(t *testing.T) {
+	for name, n := range map[string]examinedNode{
+		"stopped":  {down: "down", visit: &visit{}},
+		"alive":    {visit: &visit{}},
+		"sick":     {down: "down", visit: &visit{}, seen: nodestate.State{Disk: nodestate.Hung}},
+		"starting": {down: "down", visit: &visit{silent: kafkaerr.ErrIsolated}},
+	} {
+		e := examination{nodes: []examinedNode{n}}
+		if got := e.majorityRemedy("start it"); strings.Contains(got, "start it") != (name == "stopped") {
+			t.Errorf("%s: %s", name, got)
+		}
 	}
 }
