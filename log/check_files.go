@@ -7,8 +7,8 @@ import (
 )
 
 // CheckFiles returns ErrCorrupt if a segment's file was deleted while the log is open. Appends to such a
-// file succeed, but are lost. If only the oldest files are missing, it returns another error, because the
-// log still works. It checks nothing while the log replaces or deletes files itself.
+// file succeed, but are lost. If only the oldest files are missing, the log still works, so they only
+// become suspects (TakeSuspect). It checks nothing while the log replaces or deletes files itself.
 func (l *Log) CheckFiles() error {
 	if !l.adminMu.TryLock() {
 		return nil
@@ -34,8 +34,9 @@ func (l *Log) CheckFiles() error {
 			return fmt.Errorf("%w: %s was deleted", ErrCorrupt, s.data.path)
 		}
 	}
-	if first > 0 {
-		return fmt.Errorf("the files of the records before offset %d were deleted from %s", segments[first].base, l.dir)
+	for _, s := range segments[:first] {
+		s.data.closeNow()
+		s.data.suspect.Store(true)
 	}
 	return nil
 }

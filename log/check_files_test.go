@@ -18,8 +18,9 @@ func TestCheckFiles(t *testing.T) {
 		if err := errors.Join(l.CheckFiles(), disk.Remove(l.segments[deleted].data.path)); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.CheckFiles(); err == nil || errors.Is(err, ErrCorrupt) != corrupt {
-			t.Errorf("without segment %d: %v", deleted, err)
+		err := l.CheckFiles()
+		if _, end := l.TakeSuspect(); errors.Is(err, ErrCorrupt) != corrupt || (end == 0) != corrupt {
+			t.Errorf("without segment %d: %v, suspect up to %d", deleted, err, end)
 		}
 	}
 }

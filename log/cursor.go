@@ -53,12 +53,13 @@ func (c *cursor) load() (bool, error) {
 	if c.header.Length > cursorBuffer/2 {
 		chunk = batch.HeaderLen // large batches: read headers only
 	}
+	var h batch.Header
 	b, err := c.in.bytes(c.pos, batch.HeaderLen, chunk)
-	if err != nil {
-		return false, err
+	if err == nil {
+		h, err = c.in.header(b, c.pos, c.offset)
 	}
-	h, err := c.in.header(b, c.pos, c.offset)
 	if err != nil {
+		c.h.owner.suspect.Store(true)
 		return false, err
 	}
 	c.header = h

@@ -103,6 +103,8 @@ type lazyFile struct {
 	// report their failure only through a descriptor that was open at the time.
 	keepUnsynced bool
 
+	suspect atomic.Bool // see Log.TakeSuspect
+
 	listed *list.Element // place in disk.files while the file is open; guarded by disk.files
 
 	mu      sync.Mutex
@@ -140,6 +142,7 @@ func (f *lazyFile) open() (h *handle, opened bool, err error) {
 		}
 		file, err := f.disk.OpenFile(f.path, false)
 		if err != nil {
+			f.suspect.Store(true)
 			return nil, false, err
 		}
 		f.adopt(file)

@@ -56,6 +56,9 @@ func (r Range) Send(w io.Writer, at, n int64) error {
 		src = f
 	}
 	if _, err := netio.SendFile(w, src, r.Pos+at, n); err != nil {
+		if isUnreadable(err) {
+			r.Suspect()
+		}
 		return fmt.Errorf("send segment from byte %d: %w", r.Pos+at, err)
 	}
 	return nil
@@ -95,6 +98,7 @@ func (s *Slice) AppendTo(dst []byte) ([]byte, error) {
 		at := len(out)
 		out = out[:at+int(r.Len)]
 		if n, err := r.File.ReadAt(out[at:], r.Pos); n < int(r.Len) {
+			r.Suspect()
 			return dst, fmt.Errorf("read segment at byte %d: %w", r.Pos, err)
 		}
 	}

@@ -37,6 +37,7 @@ type Group struct {
 	machine    StateMachine
 	disposable bool
 	joiner     joiner
+	unreadable atomic.Bool       // see SetUnreadable
 	votes      hraft.StableStore // terms and votes, without votingGuard
 
 	inflight  *semaphore.Weighted

@@ -41,10 +41,13 @@ const (
 	admitted
 	// full: the replica remembers all its acknowledgements and votes.
 	full
+	// unreadable: the replica is full, but cannot read some older entries. A leader of a release up to 0.4
+	// takes it for unreachable.
+	unreadable
 )
 
 func (c condition) String() string {
-	return [...]string{"unreachable", "absent", "set aside", "damaged", "joining", "admitted", "full"}[c]
+	return [...]string{"unreachable", "absent", "set aside", "damaged", "joining", "admitted", "full", "unreadable"}[c]
 }
 
 // report is a node's answer to memberStatus.
@@ -56,7 +59,7 @@ type report struct {
 
 // Fields implements wire.Message.
 func (r *report) Fields(f *wire.Fields) {
-	if wire.Byte(f, &r.condition); r.condition > full {
+	if wire.Byte(f, &r.condition); r.condition > unreadable {
 		f.Fail(fmt.Errorf("unknown condition %d of a replica", uint8(r.condition)))
 	}
 	wire.Fixed64(f, &r.incarnation)
@@ -130,7 +133,8 @@ func (h *Host) reportOn(g *Group, repairer Repairer, id GroupID) (report, error)
 	if err := g.finishJoining(); err != nil {
 		return report{}, err
 	}
-	r := report{condition: full, incarnation: g.Incarnation(), entries: g.plog != nil && g.plog.LastIndex() > 0}
+	entries := g.plog != nil && g.plog.LastIndex() > 0
+	r := report{condition: g.fullCondition(), incarnation: g.Incarnation(), entries: entries}
 	if !g.Joining() {
 		return r, nil
 	}

@@ -40,7 +40,8 @@ type Reconciled struct {
 // with a new leader or with a new target, the next call starts from the present membership.
 //
 // It removes a voter only after all of target's voters have caught up. The exception is a voter
-// that lost its memory: that is removed once a majority of the others is in service.
+// that lost its memory: that is removed once a majority of the others is in service. An unreadable
+// voter is rebuilt last, when all others are in service.
 //
 // It returns ErrNotLeader, or the reason why a step failed. A failed step may have taken effect.
 func (g *Group) Reconcile(ctx context.Context, target Target) (Reconciled, error) {
@@ -120,7 +121,7 @@ func (g *Group) groupView(ctx context.Context, target Target) groupView {
 	if c, ok := g.machine.(Compacted); ok {
 		o.compacted = c.Compacted()
 	}
-	o.replicas[o.self] = replicaView{report: report{condition: full}, caughtUp: true}
+	o.replicas[o.self] = replicaView{report: report{condition: g.fullCondition()}, caughtUp: true}
 	nodes := slices.Concat(target.Voters, target.Learners)
 	for _, m := range o.members {
 		if !slices.Contains(nodes, m.Node) {

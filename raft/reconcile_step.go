@@ -23,7 +23,7 @@ type replicaView struct {
 }
 
 // serves reports whether a replica is in service: it is a full member and has nearly all entries.
-func (v replicaView) serves() bool { return v.condition == full && v.caughtUp }
+func (v replicaView) serves() bool { return v.condition >= full && v.caughtUp }
 
 type stepKind uint8
 
@@ -57,6 +57,7 @@ type step struct {
 //  2. All nodes of target are added, and catch up at the same time.
 //  3. Learners that are not in target are removed, for example those of a canceled reassignment.
 //  4. Only when all nodes of target are in service are other voters removed.
+//  5. A voter that cannot read all its entries is removed, and so rebuilt.
 func nextStep(o groupView) step {
 	if s, ok := o.removeForgetful(); ok {
 		return s
@@ -79,10 +80,26 @@ func nextStep(o groupView) step {
 	if wait.why != "" && !(o.target.Majority && o.majorityServes()) {
 		return wait
 	}
-	if s := o.removeOthers(); s.kind != stepDone || wait.why == "" {
+	if s := o.removeOthers(); s.kind != stepDone {
 		return s
 	}
-	return wait // the other voters are gone, but a node of target is still missing
+	if wait.why != "" {
+		return wait // the other voters are gone, but a node of target is still missing
+	}
+	for _, n := range o.target.Voters {
+		if o.canReplace(n) {
+			return step{kind: stepRemove, node: n}
+		}
+	}
+	return step{kind: stepDone}
+}
+
+// canReplace reports whether a replica is unreadable, and its log can be deleted. The leader may have
+// damage that is not known yet, so a third copy must exist.
+func (o groupView) canReplace(n NodeID) bool {
+	third := func(m Member) bool { return m.Node != n && m.Node != o.self && o.replicas[m.Node].serves() }
+	return o.replicas[n].condition == unreadable && o.replicas[o.self].condition == full &&
+		slices.ContainsFunc(o.members, third)
 }
 
 // majorityServes reports whether a majority of target's voters have a vote and are in service.
@@ -142,7 +159,7 @@ func (o groupView) bringIn(n NodeID) step {
 		return step{kind: stepRebuild, node: n, incarnation: v.incarnation} // it has no vote, see removeForgetful
 	}
 	switch {
-	case i < 0 && o.compacted && v.entries:
+	case i < 0 && (o.compacted && v.entries || o.canReplace(n)):
 		return step{kind: stepRebuild, node: n, incarnation: v.incarnation}
 	case i < 0:
 		return step{kind: stepAdd, node: n}

@@ -143,3 +143,32 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 		t.Errorf("%d values left, want the term; %v", len(again.values), err)
 	}
 }
+
+func TestUnreadableReplicaIsRebuiltOnlyIfItCanBeSpared(t *testing.T) {
+	for name, c := range map[string]struct {
+		conditions []condition // of the target's nodes, from the leader on
+		members    int
+		want       stepKind
+		node       NodeID
+	}{
+		"it is removed":             {[]condition{full, full, unreadable}, 3, stepRemove, 3},
+		"and rebuilt":               {[]condition{full, full, unreadable}, 2, stepRebuild, 3},
+		"one at a time":             {[]condition{full, unreadable, unreadable}, 2, stepRebuild, 3},
+		"not while another is down": {[]condition{full, unreachable, unreadable}, 3, stepWait, 0},
+		"after a replaced disk":     {[]condition{full, unreadable, joining}, 3, stepRemove, 3},
+		"not by a damaged leader":   {[]condition{unreadable, full, unreadable}, 3, stepDone, 0},
+		"not from the last copy":    {[]condition{full, unreadable}, 2, stepDone, 0},
+	} {
+		o := groupView{self: 1, replicas: map[NodeID]replicaView{}}
+		for i, is := range c.conditions {
+			n := NodeID(i + 1)
+			o.target.Voters, o.replicas[n] = append(o.target.Voters, n), replicaView{report{condition: is}, true}
+			if i < c.members {
+				o.members = append(o.members, Member{n, true})
+			}
+		}
+		if got := nextStep(o); got.kind != c.want || got.node != c.node {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

@@ -98,6 +98,7 @@ func (t *groupTransport) exchange(s *session, n NodeID, c *chunk, resp *hraft.Ap
 	}
 	answer, err := s.request(t.ctx, appendClass(t.group, c.records.Bytes), frameAppend, body, &c.records)
 	if err != nil {
+		c.suspectAfter(err)
 		return err
 	}
 	defer t.host.pool.Put(answer)

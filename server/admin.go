@@ -103,7 +103,11 @@ func (s *Server) checkServing() admin.Check {
 func (s *Server) checkMetadata() admin.Check {
 	leader := s.Controller()
 	if leader == raft.NoNode || s.leaders.Contact.Isolated() {
-		const reason = "this node hears no leader of the cluster's metadata: start a majority of the nodes, or mend the network"
+		remedy := "start a majority of the nodes, or mend the network"
+		if disk := s.diskCondition(); disk != nodestate.Healthy && disk != nodestate.Damaged {
+			remedy = "its disk " + disk.Predicate() + "; if that is not the cause, " + remedy
+		}
+		reason := "this node hears no leader of the cluster's metadata: " + remedy
 		return admin.Check{Name: "metadata", Status: admin.Failed, Reason: reason}
 	}
 	return admin.Check{Name: "metadata", Reason: fmt.Sprintf("node %d leads it", leader)}

@@ -20,6 +20,7 @@ func (s *Server) newMonitor() *health.Monitor {
 		Dir:      s.config.DataDir,
 		Required: membership.RequiredFiles(),
 		Full:     s.storage.disk.WasFull,
+		Damaged:  func() bool { return s.manager.HasDamage() },
 		Stalled:  s.host.Stalled,
 		Peers:    s.peers,
 		Brokers:  func() []raft.NodeID { return s.leaders.Brokers() },

@@ -91,6 +91,7 @@ func (f *copyWriter) records(r log.Range) error {
 			if err == nil || errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
 			}
+			r.Suspect()
 			return fmt.Errorf("read records: %w", err)
 		}
 		read += int64(n)

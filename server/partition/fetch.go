@@ -88,10 +88,19 @@ func (p *Partition) read(from, limit log.Offset, maxBytes int, minOne, committed
 	if errors.Is(err, log.ErrOffsetOutOfRange) && p.logStartOffset() <= from && from < p.archived().End() {
 		s, aborted, err = p.readArchive(from, limit, maxBytes, minOne, committed)
 	}
+	if errors.Is(err, log.ErrOffsetOutOfRange) && p.lacks(from) {
+		// After OFFSET_OUT_OF_RANGE a consumer would skip records that other replicas have.
+		err = fmt.Errorf("%w: the file with offset %d is missing", log.ErrCorrupt, from)
+	}
 	if err != nil {
 		return log.Slice{}, nil, readError(err)
 	}
 	return s, aborted, nil
+}
+
+// lacks reports whether this replica should have a record that is older than its first file.
+func (p *Partition) lacks(o log.Offset) bool {
+	return o < p.plog.FirstOffset() && o >= max(p.localStart(), p.archived().End())
 }
 
 func (p *Partition) readLocal(from, limit log.Offset, maxBytes int, minOne, committed bool) (log.Slice, []log.AbortedTxn, error) {

@@ -24,15 +24,11 @@ func (m *Manager) checkFiles() {
 		if r == nil || r.takenOut() {
 			continue
 		}
-		err := r.plog.CheckFiles()
-		if errors.Is(err, log.ErrCorrupt) {
+		if err := r.plog.CheckFiles(); errors.Is(err, log.ErrCorrupt) {
 			m.outdate(r, err)
-			continue
+		} else {
+			intact++
 		}
-		if intact++; err != nil && !r.lacksFiles {
-			m.Logger.Error("a replica cannot read all its files", "group", r.id, "err", err)
-		}
-		r.lacksFiles = err != nil
 	}
 }
 

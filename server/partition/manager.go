@@ -115,6 +115,7 @@ type Manager struct {
 	removalFailed atomic.Bool // data of a replica that is not assigned may be left: see retryRemovals
 
 	unchecked []raft.GroupID // see checkFiles; only Run uses it
+	damage    atomic.Bool    // see HasDamage
 
 	caughtUp   atomic.Bool   // see CaughtUp
 	configured atomic.Uint64 // the version of the metadata whose topic configs all replicas have
@@ -245,6 +246,9 @@ func (m *Manager) Partitions() []*Partition {
 
 // Run does the periodic work of the replicas until ctx ends.
 func (m *Manager) Run(ctx context.Context) {
+	var scrubbing sync.WaitGroup
+	defer scrubbing.Wait()
+	scrubbing.Go(func() { m.scrub(ctx) })
 	interval := min(sweepInterval, m.RetentionCheck)
 	retained := m.Now()
 	timers.Every(ctx, interval, func() {

@@ -118,7 +118,11 @@ func (m *Manager) Rebuild(_ context.Context, id raft.GroupID, occurrence uint64)
 		if r.group.Incarnation() != occurrence {
 			return fmt.Errorf("replica %s was opened again after this order", id)
 		}
-		m.Logger.Warn("rebuilding a replica from the other replicas: it was not a member for some time, and they have compacted their logs since", "group", id)
+		why := "it was not a member for some time, and they have compacted their logs since"
+		if r.group.Unreadable() {
+			why = "it has damaged records"
+		}
+		m.Logger.Warn("rebuilding a replica from the other replicas: "+why, "group", id)
 		return m.reopen(r, image)
 	}
 	m.mu.RLock()

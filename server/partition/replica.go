@@ -26,7 +26,7 @@ type localReplica struct {
 	shard     int32
 	seeded    bool // its log has just come from a backup
 
-	lacksFiles bool // at the last check; only checkFiles uses it
+	scrub scrubState // only Manager.scrub uses it
 }
 
 // shardConfig configures the logs of coordinator shards. Segments are small, because the log before

@@ -154,10 +154,11 @@ func (c *Cluster) Health(ctx context.Context, wantNodes int) (*Health, error) {
 	return h, nil
 }
 
-// healthyWitness returns another node to ask if a node with a broken disk may have answered, or nil.
+// healthyWitness returns another node to ask if a node with an unhealthy disk may have answered, or nil.
 func (h *Health) healthyWitness() *Node {
-	up := slices.IndexFunc(h.Nodes, func(n Node) bool { return !n.Down() })
-	if up < 0 || !h.Isolated || !slices.ContainsFunc(h.Nodes, func(n Node) bool { return n.Seen.Disk.Broken() }) {
+	sick := func(n Node) bool { return n.Seen.Disk != nodestate.Healthy }
+	up := slices.IndexFunc(h.Nodes, func(n Node) bool { return !n.Down() && !sick(n) })
+	if up < 0 || !h.Isolated || !slices.ContainsFunc(h.Nodes, sick) {
 		return nil
 	}
 	return &h.Nodes[up]

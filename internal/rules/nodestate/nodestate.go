@@ -17,8 +17,10 @@ type Condition string
 // The conditions.
 const (
 	Healthy  Condition = ""
-	Slow     Condition = "slow" // compared with the disks of the other nodes
+	Slow     Condition = "slow"    // compared with the disks of the other nodes
+	Damaged  Condition = "damaged" // some stored records cannot be read
 	Full     Condition = "full"
+	NoSpace  Condition = "no_space" // although the file system shows some
 	Hung     Condition = "hung"
 	ReadOnly Condition = "read_only"
 	Failing  Condition = "failing"
@@ -26,10 +28,14 @@ const (
 )
 
 // Faults returns all conditions but Healthy.
-func Faults() []Condition { return []Condition{Slow, Full, Hung, ReadOnly, Failing, Lost} }
+func Faults() []Condition {
+	return []Condition{Slow, Damaged, Full, NoSpace, Hung, ReadOnly, Failing, Lost}
+}
 
 // Broken reports whether the disk can store nothing at all.
-func (c Condition) Broken() bool { return c == Hung || c == ReadOnly || c == Failing || c == Lost }
+func (c Condition) Broken() bool {
+	return c == NoSpace || c == Hung || c == ReadOnly || c == Failing || c == Lost
+}
 
 // Predicate completes a sentence that begins with "the disk".
 func (c Condition) Predicate() string {
@@ -38,6 +44,10 @@ func (c Condition) Predicate() string {
 		return "works"
 	case Slow:
 		return "is far slower than those of the other nodes"
+	case Damaged:
+		return "has damaged records"
+	case NoSpace:
+		return "refuses writes for lack of space, although it shows free space"
 	case Hung:
 		return "hangs"
 	case ReadOnly:
@@ -59,6 +69,10 @@ func (c Condition) Remedy() string {
 	switch c {
 	case Slow:
 		return "find out what else uses that disk: `iostat -x 5`"
+	case Damaged:
+		return "the node's log names the partitions; if they are not rebuilt, see docs/cluster.md#damaged-records"
+	case NoSpace:
+		return "check its quota, its inodes and the storage pool behind it"
 	case Full:
 		return "delete topics, shorten their retention, or add space"
 	case Lost:

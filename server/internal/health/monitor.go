@@ -38,6 +38,7 @@ type Config struct {
 	// Required names the files and folders in Dir that a running node always has.
 	Required []string
 	Full     func() bool // producers are refused for lack of space
+	Damaged  func() bool // partition.Manager.HasDamage
 	Stalled  func() bool // raft.Host.Stalled
 	Peers    *peer.Peers
 	Brokers  func() []raft.NodeID
@@ -109,6 +110,9 @@ func (m *Monitor) probe() bool {
 	m.probes.began = time.Now()
 	m.mu.Unlock()
 	err := probeDisk(m.config.FS, m.config.Dir, m.config.Required)
+	if isNoSpace(err) && m.config.Full() { // the node must stay in its groups, to learn what it may delete
+		err = nil
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.probes.end(time.Now(), err)
@@ -125,7 +129,7 @@ func (m *Monitor) check(ctx context.Context) {
 	m.condition = is
 	m.mu.Unlock()
 	switch {
-	case is == was, is == nodestate.Full && p.err == nil: // resources.Disk logs a lack of space
+	case is == was, is == nodestate.Full, is == nodestate.Damaged: // whoever finds these logs them
 	case is != nodestate.Healthy:
 		cause := slog.Duration("slowest fsync", p.slowest(time.Now()).Round(time.Millisecond))
 		if p.err != nil {
@@ -154,8 +158,10 @@ func (m *Monitor) judge(p *probes, was nodestate.Condition) nodestate.Condition 
 		return failure
 	case hangs:
 		return nodestate.Hung
-	case failure == nodestate.Full, m.config.Full():
+	case m.config.Full():
 		return nodestate.Full
+	case m.config.Damaged():
+		return nodestate.Damaged
 	case isSlow(p.fastest(), was == nodestate.Slow, m.others()):
 		return nodestate.Slow
 	}

@@ -38,7 +38,7 @@ func withNodes(t *testing.T, name string, test func(*testing.T, []testNode)) {
 				}
 				disk.Inject(vfs.Delay(time.Millisecond, vfs.OpSync))
 				m := New(Config{
-					FS: disk, Dir: "/data", Required: []string{"logs"}, Full: never, Stalled: never,
+					FS: disk, Dir: "/data", Required: []string{"logs"}, Full: never, Stalled: never, Damaged: never,
 					Peers: network.Node(id), Brokers: ids, Voters: ids, Withdraw: func(bool) {},
 					Logger: slog.New(slog.DiscardHandler),
 				})
@@ -68,9 +68,9 @@ func TestConditions(t *testing.T) {
 	for want, fault := range map[nodestate.Condition]vfs.Injection{
 		nodestate.Hung:     vfs.Delay(30*time.Second, vfs.OpSync),
 		nodestate.Slow:     vfs.Delay(time.Second, vfs.OpSync),
-		nodestate.Failing:  vfs.Fail(vfs.OpSync),
+		nodestate.Failing:  vfs.Fail(vfs.OpRead),
 		nodestate.ReadOnly: vfs.Fail(vfs.OpWrite).With(syscall.EROFS),
-		nodestate.Full:     vfs.Fail(vfs.OpWrite).With(syscall.ENOSPC),
+		nodestate.NoSpace:  vfs.Fail(vfs.OpWrite).With(syscall.ENOSPC),
 		nodestate.Healthy:  vfs.Fail(vfs.OpWrite).With(syscall.EMFILE),
 	} {
 		withNodes(t, "one disk "+want.Predicate(), func(t *testing.T, nodes []testNode) {

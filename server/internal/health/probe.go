@@ -25,7 +25,7 @@ const (
 	probeWindow = 4
 )
 
-// probeDisk checks that the required files exist, and writes and fsyncs one byte.
+// probeDisk checks that the required files exist, and writes, fsyncs and reads one byte.
 func probeDisk(fsys vfs.FS, dir string, required []string) error {
 	for _, name := range required {
 		path := filepath.Join(dir, name)
@@ -42,7 +42,14 @@ func probeDisk(fsys vfs.FS, dir string, required []string) error {
 	if _, err = f.WriteAt([]byte{'\n'}, 0); err == nil {
 		err = f.Sync()
 	}
+	if err == nil {
+		_, err = f.ReadAt(make([]byte, 1), 0)
+	}
 	return errors.Join(err, f.Close())
+}
+
+func isNoSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // probes holds the results of the latest probes.
@@ -89,8 +96,8 @@ func (p *probes) failure() nodestate.Condition {
 		return nodestate.Lost
 	case p.failures < failLimit:
 		return nodestate.Healthy
-	case errors.Is(p.err, syscall.ENOSPC), errors.Is(p.err, syscall.EDQUOT):
-		return nodestate.Full
+	case isNoSpace(p.err):
+		return nodestate.NoSpace
 	case errors.Is(p.err, syscall.EROFS), errors.Is(p.err, fs.ErrPermission):
 		return nodestate.ReadOnly
 	}

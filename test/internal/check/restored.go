@@ -19,6 +19,8 @@ type Loss struct {
 	Restored time.Duration
 	// Deleted names a topic that was deleted before, and its committed offsets with it.
 	Deleted string
+	// Untouched reports whether a recovery has left a partition and its committed offsets alone. It may be nil.
+	Untouched func(topic string, partition int32) bool
 }
 
 // split returns the events of the old topic and those of the restored one.
@@ -123,6 +125,9 @@ func RestoredOffsets(events []*history.Event, l Loss, hasCommits bool, r *Report
 	ends, sets := groupBy(of(restored, history.End), byPartition), groupBy(of(old, history.Set), registerOf)
 	for _, get := range of(restored, history.Get) {
 		end, sets := ends[get.Partition][0].Offset, sets[registerOf(get)]
+		if hasCommits && l.Untouched != nil && l.Untouched(get.Topic, get.Partition) {
+			end = max(end, get.Offset) // some workloads commit any number
+		}
 		safe := slices.DeleteFunc(slices.Clone(sets), func(e *history.Event) bool { return !l.isSafe(e) })
 		explains := func(set *history.Event) bool {
 			return min(set.Offset, end) == get.Offset && mayHaveHappened(set, l.At) && !slices.ContainsFunc(safe, set.Before)

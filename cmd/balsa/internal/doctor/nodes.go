@@ -59,6 +59,7 @@ func (e *examination) judgeNodes() []finding {
 		switch {
 		case n.seen.Disk.Broken() && n.down != "":
 			found = append(found, faultf("", "node %d is out of service%s, because of its disk", n.id, n.seen.Since()))
+		case n.seen.Disk != nodestate.Healthy && n.down == "": // judgeDisks reports the cause
 		case n.visit.starts():
 			found = append(found, faultf("its log says what it waits for", "node %d serves no clients: %s",
 				n.id, connect.DialReason(n.visit.silent)))

@@ -97,6 +97,9 @@ func (c *Cmd) ask(ctx context.Context, std *cli.Streams, settings *config.Config
 		return plan, ctx.Err()
 	case refused && strings.HasPrefix(remote.Text, "no service"):
 		return plan, cli.Failf("upgrade the surviving nodes first", "the node at %s runs an earlier release", address)
+	case strings.Contains(err.Error(), "the connection is not encrypted"):
+		return plan, cli.Failf("add the --config or --data-dir of that node, so that its certificate is used",
+			"the node at %s needs TLS", address)
 	case refused:
 		return plan, cli.Failf("", "%s", remote.Text)
 	}

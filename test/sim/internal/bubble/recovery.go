@@ -40,6 +40,11 @@ func (w *World) recoverImages(ctx context.Context, c *images) {
 		c.mu.Lock()
 		c.members = all
 		c.mu.Unlock()
+		loss.Untouched = func(topic string, partition int32) bool {
+			return !slices.ContainsFunc(done.Partitions, func(p recoveryplan.Partition) bool {
+				return p.Topic == topic && p.Partition == partition
+			})
+		}
 		return c.CheckRestored(client, loss, c.plan.Work)
 	})
 	if recovered {
