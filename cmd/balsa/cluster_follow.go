@@ -100,8 +100,12 @@ func (m *mover) tellBlocked(
 		return // follow reports a cluster that does not answer
 	}
 	if said.down = blocked.Nodes; len(said.down) > 0 {
-		m.say("%s cannot move while %s: `balsa doctor` has the remedy, and `balsa topic reassign --cancel` cancels",
-			firstOf(blocked.Partitions[0], len(blocked.Partitions)), strings.Join(blocked.Causes, " and "))
+		otherwise := "move its replicas too with `balsa cluster drain`, or run `balsa topic reassign --cancel`"
+		if blocked.Leaderless {
+			otherwise = "see `balsa cluster recover --help`, because a majority of the replicas is down"
+		}
+		m.say("%s cannot move while %s: start or repair that node; if you cannot, %s",
+			firstOf(blocked.Partitions[0], len(blocked.Partitions)), strings.Join(blocked.Causes, " and "), otherwise)
 	}
 }
 

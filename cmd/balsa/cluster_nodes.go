@@ -216,8 +216,13 @@ func (c *clusterDrainCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		moves, err := layout.PlanDrain(c.Nodes...)
 		if err != nil {
-			return cli.Failf("add a node first, or lower the topic's replication factor with `balsa topic reassign`; "+
-				"`balsa cluster demote` moves only the leaderships", "%w", err)
+			for _, id := range slices.Sorted(maps.Keys(layout.Hindrance)) {
+				if why := layout.Hindrance[id]; why != "" && !layout.Alive[id] && !slices.Contains(c.Nodes, id) {
+					err = fmt.Errorf("%w; node %d %s", err, id, why)
+				}
+			}
+			return cli.Failf("start or add a node first, or lower the topic's replication factor with "+
+				"`balsa topic reassign`; `balsa cluster demote` moves only the leaderships", "%w", err)
 		}
 		if !c.Plan {
 			for _, id := range c.Nodes {

@@ -17,6 +17,7 @@ type BlockedMoves struct {
 	Partitions []Partition // sorted
 	Nodes      []int32     // sorted
 	Causes     []string    // one for each node, such as "node 2 is down"
+	Leaderless bool        // a partition lacks a majority, so its move cannot even be canceled
 }
 
 // Blocked returns those of the moves that need a node which is down or full.
@@ -71,7 +72,7 @@ func (m Moves) blocked(alive, full []int32) (b BlockedMoves) {
 		move := m[name]
 		needed, former := without(move.Target(), without(alive, full)), move.Former()
 		if down := without(former, alive); 2*len(down) >= len(former) {
-			needed = append(needed, down...)
+			needed, b.Leaderless = append(needed, down...), true
 		}
 		if len(needed) > 0 {
 			b.Partitions, b.Nodes = append(b.Partitions, name), append(b.Nodes, needed...)

@@ -19,6 +19,9 @@ func TestBlockedMoves(t *testing.T) {
 		if !slices.Equal(got.Nodes, c.want) || len(got.Partitions) != min(len(c.want), 1) {
 			t.Errorf("%s: %+v, want the nodes %v", name, got, c.want)
 		}
+		if got.Leaderless != slices.Contains(c.want, 1) {
+			t.Errorf("%s: %+v", name, got)
+		}
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 	"balsa/protocol/queue"
 )
 
-var errIsolated = amqp.Errorf(amqp.ConnectionForced, "this node does not reach a majority of its cluster")
+var errIsolated = amqp.Errorf(amqp.ConnectionForced,
+	"this node does not reach a majority of its cluster, or its disk is broken")
 
 func failed(format string, args ...any) *amqp.Error {
 	return amqp.Errorf(amqp.PreconditionFailed, format, args...)

@@ -16,6 +16,7 @@ import (
 
 // step is an order to one node. Exactly one field is set.
 type step struct {
+	Ping    bool     `json:"ping,omitempty"`
 	Survey  bool     `json:"survey,omitempty"`
 	ShutOut *shutOut `json:"shut_out,omitempty"`
 	Change  *change  `json:"change,omitempty"`
@@ -56,6 +57,7 @@ var errUnknownStep = errors.New("the nodes do not understand each other: run the
 
 func (n *node) serveStep(ctx context.Context, s step) (r result, err error) {
 	switch {
+	case s.Ping:
 	case s.Survey:
 		r.Report, err = n.report()
 	case s.ShutOut != nil:

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -73,7 +74,7 @@ func (s *survey) nodes() []raft.NodeID { return slices.Sorted(maps.Keys(s.report
 // survey asks the nodes that this one knows, and then those that the most complete metadata names.
 func (n *node) survey(ctx context.Context) (*survey, error) {
 	s, asked := &survey{reports: map[raft.NodeID]*report{}}, map[raft.NodeID]bool{}
-	due := []raft.NodeID{n.Host.Node()}
+	due, failed := []raft.NodeID{n.Host.Node()}, map[raft.NodeID]error{}
 	for _, id := range n.Founders {
 		due = append(due, raft.NodeID(id))
 	}
@@ -83,16 +84,24 @@ func (n *node) survey(ctx context.Context) (*survey, error) {
 				continue
 			}
 			asked[id] = true
-			if r, err := n.call(ctx, id, step{Survey: true}); err == nil && r.Report != nil {
-				s.reports[id] = r.Report
+			if r, err := n.reportOf(ctx, id); err == nil {
+				s.reports[id] = r
 			} else if !errors.Is(err, raft.ErrUnreachable) {
-				return nil, cmp.Or(err, errUnknownStep)
+				failed[id] = err
 			}
+		}
+		if err := failed[n.Host.Node()]; err != nil {
+			return nil, err
 		}
 		if err := s.chooseMetadata(); err != nil {
 			return nil, err
 		}
 		due = membersOf(s.image, s.reports[s.latest])
+	}
+	for _, id := range slices.Sorted(maps.Keys(failed)) {
+		if !s.image.Unregistered[id] || slices.Contains(due, id) {
+			return nil, failed[id]
+		}
 	}
 	if s.image.ClusterID == "" {
 		return nil, errors.New("no node that answers here has data: run the command at a node that has kept its disk")
@@ -101,6 +110,25 @@ func (n *node) survey(ctx context.Context) (*survey, error) {
 	maps.DeleteFunc(s.reports, removed)
 	s.silent = slices.DeleteFunc(due, func(id raft.NodeID) bool { return s.reports[id] != nil })
 	return s, nil
+}
+
+// pingTimeout tells a node that hangs from one that needs minutes to open all its logs.
+const pingTimeout = 5 * time.Second
+
+func (n *node) reportOf(ctx context.Context, id raft.NodeID) (*report, error) {
+	ping, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	if _, err := n.call(ping, id, step{Ping: true}); errors.Is(err, context.DeadlineExceeded) {
+		return nil, fmt.Errorf("node %d is connected, but hangs: repair it, or stop it and name it as lost", id)
+	}
+	r, err := n.call(ctx, id, step{Survey: true})
+	if remote, ok := errors.AsType[*raft.RemoteError](err); ok {
+		return nil, fmt.Errorf("node %d: %s", id, remote.Text)
+	}
+	if r.Report == nil {
+		return nil, cmp.Or(err, errUnknownStep)
+	}
+	return r.Report, err
 }
 
 func (s *survey) metadata() replicas {
