@@ -142,7 +142,9 @@ func (f *lazyFile) open() (h *handle, opened bool, err error) {
 		}
 		file, err := f.disk.OpenFile(f.path, false)
 		if err != nil {
-			f.suspect.Store(true)
+			if isUnreadable(err) {
+				f.suspect.Store(true)
+			}
 			return nil, false, err
 		}
 		f.adopt(file)

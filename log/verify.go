@@ -58,8 +58,8 @@ func (l *Log) verify(first, limit Index, maxBytes int) (last Index, bytes int, e
 
 // isUnreadable reports whether an error is due to a file, and not to a socket or a lack of descriptors.
 func isUnreadable(err error) bool {
-	return errors.Is(err, syscall.EIO) || isNotExist(err) ||
-		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) || errors.Is(err, syscall.EACCES) ||
+		isNotExist(err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // Suspect notes that the range could not be read, or that its receiver has found it damaged.

@@ -76,6 +76,7 @@ type Host struct {
 	stable       *stableDB
 	roster       *rosterStore
 	stamps       stampStore
+	notices      notices
 	pool         buffers
 	answers      sync.Pool // empty channels for answers of the library
 	events       leadershipEvents

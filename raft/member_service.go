@@ -20,6 +20,7 @@ const (
 	memberStatus uint8 = iota
 	memberAdmit
 	memberRebuild
+	memberUnreadable // the sender's replica is
 )
 
 // condition is the state of a node's replica of a group.
@@ -100,6 +101,9 @@ func (h *Host) serveMember(ctx context.Context, from NodeID, payload []byte) ([]
 	case op == memberStatus:
 		a, err := h.reportOn(g, repairer, id)
 		return wire.Append(nil, &a), err
+	case op == memberUnreadable && g != nil:
+		h.notices.add(notice{id, from})
+		return nil, nil
 	case op == memberAdmit && g != nil:
 		if id == MetadataGroup {
 			if err := h.awaitCluster(ctx); err != nil {

@@ -41,7 +41,7 @@ type Reconciled struct {
 //
 // It removes a voter only after all of target's voters have caught up. The exception is a voter
 // that lost its memory: that is removed once a majority of the others is in service. An unreadable
-// voter is rebuilt last, when all others are in service.
+// voter is rebuilt only when all others are in service.
 //
 // It returns ErrNotLeader, or the reason why a step failed. A failed step may have taken effect.
 func (g *Group) Reconcile(ctx context.Context, target Target) (Reconciled, error) {

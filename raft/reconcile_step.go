@@ -35,7 +35,7 @@ const (
 	stepPromote  // make a learner a voter
 	stepRemove   // remove a member
 	stepRebuild  // rebuild a replica without a vote that is damaged, or whose log cannot be continued
-	stepTransfer // hand the leadership to node, because this node must be removed
+	stepTransfer // hand the leadership to node, because this replica is unreadable or must be removed
 )
 
 func (k stepKind) String() string {
@@ -56,9 +56,15 @@ type step struct {
 //  1. A voter that lost its memory is removed.
 //  2. All nodes of target are added, and catch up at the same time.
 //  3. Learners that are not in target are removed, for example those of a canceled reassignment.
-//  4. Only when all nodes of target are in service are other voters removed.
-//  5. A voter that cannot read all its entries is removed, and so rebuilt.
+//  4. Only when all nodes of target are in service are unreadable voters rebuilt, and others removed.
+//
+// An unreadable leader first hands over, because no replica could catch up from it.
 func nextStep(o groupView) step {
+	for _, m := range o.members {
+		if o.replicas[o.self].condition == unreadable && m.Voter && o.intact(m.Node) && !o.short[m.Node] {
+			return step{kind: stepTransfer, node: m.Node}
+		}
+	}
 	if s, ok := o.removeForgetful(); ok {
 		return s
 	}
@@ -80,26 +86,25 @@ func nextStep(o groupView) step {
 	if wait.why != "" && !(o.target.Majority && o.majorityServes()) {
 		return wait
 	}
-	if s := o.removeOthers(); s.kind != stepDone {
+	if i := slices.IndexFunc(o.target.Voters, o.canReplace); i >= 0 && wait.why == "" {
+		return step{kind: stepRemove, node: o.target.Voters[i]}
+	}
+	if s := o.removeOthers(); s.kind != stepDone || wait.why == "" {
 		return s
 	}
-	if wait.why != "" {
-		return wait // the other voters are gone, but a node of target is still missing
-	}
-	for _, n := range o.target.Voters {
-		if o.canReplace(n) {
-			return step{kind: stepRemove, node: n}
-		}
-	}
-	return step{kind: stepDone}
+	return wait // the other voters are gone, but a node of target is still missing
+}
+
+// intact reports whether a node's replica is in service, and has no known damage.
+func (o groupView) intact(n NodeID) bool {
+	return o.replicas[n].condition == full && o.replicas[n].caughtUp
 }
 
 // canReplace reports whether a replica is unreadable, and its log can be deleted. The leader may have
-// damage that is not known yet, so a third copy must exist.
+// damage that is not known yet, so another copy must be intact too.
 func (o groupView) canReplace(n NodeID) bool {
-	third := func(m Member) bool { return m.Node != n && m.Node != o.self && o.replicas[m.Node].serves() }
-	return o.replicas[n].condition == unreadable && o.replicas[o.self].condition == full &&
-		slices.ContainsFunc(o.members, third)
+	another := func(m Member) bool { return m.Node != o.self && o.intact(m.Node) }
+	return o.replicas[n].condition == unreadable && o.intact(o.self) && slices.ContainsFunc(o.members, another)
 }
 
 // majorityServes reports whether a majority of target's voters have a vote and are in service.
@@ -184,6 +189,8 @@ func (o groupView) removeOthers() step {
 	for _, m := range o.members {
 		switch {
 		case !m.Voter || slices.Contains(o.target.Voters, m.Node):
+		case o.intact(m.Node) && !slices.ContainsFunc(o.target.Voters, o.intact):
+			return step{kind: stepWait, why: "all replicas that would remain have damaged records"}
 		case m.Node == o.self:
 			leaves = true
 		default:
@@ -192,7 +199,7 @@ func (o groupView) removeOthers() step {
 	}
 	if leaves {
 		for _, n := range o.target.Voters { // this node is not one of them
-			if o.replicas[n].serves() {
+			if o.intact(n) || o.replicas[n].serves() && !o.intact(o.self) {
 				return step{kind: stepTransfer, node: n}
 			}
 		}

@@ -153,10 +153,11 @@ func TestUnreadableReplicaIsRebuiltOnlyIfItCanBeSpared(t *testing.T) {
 	}{
 		"it is removed":             {[]condition{full, full, unreadable}, 3, stepRemove, 3},
 		"and rebuilt":               {[]condition{full, full, unreadable}, 2, stepRebuild, 3},
-		"one at a time":             {[]condition{full, unreadable, unreadable}, 2, stepRebuild, 3},
+		"not from a single copy":    {[]condition{full, unreadable, unreadable}, 3, stepDone, 0},
+		"no replica is intact":      {[]condition{unreadable, unreadable}, 2, stepDone, 0},
 		"not while another is down": {[]condition{full, unreachable, unreadable}, 3, stepWait, 0},
 		"after a replaced disk":     {[]condition{full, unreadable, joining}, 3, stepRemove, 3},
-		"not by a damaged leader":   {[]condition{unreadable, full, unreadable}, 3, stepDone, 0},
+		"a leader hands over":       {[]condition{unreadable, unreadable, full}, 3, stepTransfer, 3},
 		"not from the last copy":    {[]condition{full, unreadable}, 2, stepDone, 0},
 	} {
 		o := groupView{self: 1, replicas: map[NodeID]replicaView{}}
@@ -170,5 +171,13 @@ func TestUnreadableReplicaIsRebuiltOnlyIfItCanBeSpared(t *testing.T) {
 		if got := nextStep(o); got.kind != c.want || got.node != c.node {
 			t.Errorf("%s: %+v", name, got)
 		}
+	}
+}
+
+func TestReassignmentKeepsTheLastIntactReplica(t *testing.T) {
+	o := groupView{self: 1, target: Target{Voters: []NodeID{2}}, members: []Member{{1, true}, {2, true}}}
+	o.replicas = map[NodeID]replicaView{1: {report{condition: full}, true}, 2: {report{condition: unreadable}, true}}
+	if got := nextStep(o); got.kind != stepWait {
+		t.Errorf("%+v", got)
 	}
 }

@@ -98,7 +98,9 @@ func (t *groupTransport) exchange(s *session, n NodeID, c *chunk, resp *hraft.Ap
 	}
 	answer, err := s.request(t.ctx, appendClass(t.group, c.records.Bytes), frameAppend, body, &c.records)
 	if err != nil {
-		c.suspectAfter(err)
+		if t.leadsIn(c.header.term) { // otherwise a later leader may have replaced the records
+			c.suspectAfter(err)
+		}
 		return err
 	}
 	defer t.host.pool.Put(answer)

@@ -34,8 +34,9 @@ const (
 type scrubState struct {
 	next, end log.Index // the rest of the pass under way
 	began     time.Time // of the last pass
-	failedAt  log.Index // the entry from which a read has failed, or 0
-	doubted   bool      // the last round has found a fault
+	damage    error     // found by a read from failedAt
+	failedAt  log.Index
+	doubted   bool // the last round has found a fault
 }
 
 // HasDamage reports whether an open replica cannot read all its records.
@@ -56,8 +57,9 @@ func (m *Manager) scrub(ctx context.Context) {
 			err := cmp.Or(r.checkStart(), m.verify(ctx, r, &budget))
 			if err != nil && !r.scrub.doubted {
 				wait = confirmAfter
+				_ = r.plog.RollAged(time.Nanosecond) // only a sealed segment can be deleted
 			} else {
-				m.setDamage(r, err)
+				m.setDamage(ctx, r, err)
 			}
 			r.scrub.doubted, damage = err != nil, damage || r.group.Unreadable()
 		}
@@ -65,12 +67,12 @@ func (m *Manager) scrub(ctx context.Context) {
 	}
 }
 
-func (m *Manager) setDamage(r *localReplica, damage error) {
-	if r.group.Unreadable() == (damage != nil) {
+func (m *Manager) setDamage(ctx context.Context, r *localReplica, damage error) {
+	was := r.group.Unreadable()
+	if r.group.SetUnreadable(ctx, damage != nil); was == (damage != nil) {
 		return
 	}
-	r.group.SetUnreadable(damage != nil)
-	if m.suspects.add(r.id); damage == nil {
+	if damage == nil {
 		m.Logger.Info("a replica can read all its records again", "group", r.id)
 	} else if t := m.image.Load().Topics[r.id.Topic]; t != nil {
 		m.Logger.Error("a replica has damaged records", "topic", t.Name, "partition", r.id.Partition, "err", damage)
@@ -78,31 +80,32 @@ func (m *Manager) setDamage(r *localReplica, damage error) {
 }
 
 // verify returns the damage in the replica's log, or nil. Only the periodic pass uses up budget.
-func (m *Manager) verify(ctx context.Context, r *localReplica, budget *int) (damage error) {
-	s := &r.scrub
+func (m *Manager) verify(ctx context.Context, r *localReplica, budget *int) error {
+	s, stop := &r.scrub, false
 	read := func(from, end log.Index) (next log.Index, cost int) {
 		defer m.Budget.Yield(ctx, time.Now())
 		next, bytes, err := r.plog.Verify(from, scrubChunk)
-		if s.failedAt = 0; errors.Is(err, log.ErrCorrupt) {
-			s.failedAt, damage = next, err
-		} else if bytes == 0 || ctx.Err() != nil {
+		if err == nil || errors.Is(err, log.ErrCorrupt) { // other errors prove nothing
+			s.failedAt, s.damage = next, err
+		}
+		if stop = err != nil || ctx.Err() != nil; bytes == 0 && !stop {
 			next = end
 		}
 		return next, max(bytes, leastScrubCost)
 	}
-	if s.failedAt != 0 {
+	if s.damage != nil {
 		read(s.failedAt, 0)
 	}
-	for next, end := r.plog.TakeSuspect(); damage == nil && next < end; {
+	for next, end := r.plog.TakeSuspect(); !stop && next < end; {
 		next, _ = read(next, end)
 	}
 	if now := m.Now(); s.next >= s.end && now.Sub(s.began).Abs() >= scrubPeriod {
 		s.next, s.end, s.began = 1, r.plog.LastIndex()+1, now
 	}
-	for cost := 0; damage == nil && *budget > 0 && s.next < s.end; *budget -= cost {
+	for cost := 0; !stop && *budget > 0 && s.next < s.end; *budget -= cost {
 		s.next, cost = read(s.next, s.end)
 	}
-	return damage
+	return s.damage
 }
 
 // checkStart returns an error if the replica's oldest files are missing. The log takes that for the work

@@ -9,7 +9,7 @@ import (
 )
 
 // OutOfService returns the local replicas that do not count in their groups: they are set aside,
-// their log has failed or is damaged, or they have no vote yet. Its cost does not depend on the number of
+// their log has failed, or they have no vote yet. Its cost does not depend on the number of
 // replicas that are in service.
 func (m *Manager) OutOfService() []raft.GroupID {
 	suspects := m.suspects.take()
@@ -26,9 +26,6 @@ func (m *Manager) OutOfService() []raft.GroupID {
 }
 
 func (r *localReplica) inService() bool {
-	if r.group.Unreadable() && r.group.Leadership().Leader != r.group.Host() {
-		return false
-	}
 	return r.plog.Failed() == nil && !r.takenOut() && !r.group.Joining() && r.group.Votes()
 }
 

@@ -56,7 +56,7 @@ func hindrance(n *Node, dirs []kmsg.DescribeLogDirsResponseDir) string {
 	switch {
 	case isFull(dirs):
 		return "has a full disk"
-	case n.Seen.Disk != nodestate.Healthy:
+	case n.Seen.Disk != nodestate.Healthy && n.Seen.Disk != nodestate.Damaged:
 		return "has a disk that " + n.Seen.Disk.Predicate()
 	case n.Down():
 		return "is down"

@@ -160,10 +160,10 @@ func (m *Monitor) judge(p *probes, was nodestate.Condition) nodestate.Condition 
 		return nodestate.Hung
 	case m.config.Full():
 		return nodestate.Full
-	case m.config.Damaged():
-		return nodestate.Damaged
 	case isSlow(p.fastest(), was == nodestate.Slow, m.others()):
 		return nodestate.Slow
+	case m.config.Damaged():
+		return nodestate.Damaged
 	}
 	return nodestate.Healthy
 }

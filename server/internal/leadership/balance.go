@@ -68,7 +68,8 @@ func (b *balancer) run(ctx context.Context) {
 func (b *balancer) toPreferred(ctx context.Context, wanted func(raft.GroupID, raft.NodeID) bool) int {
 	return b.transfer(ctx, transferConcurrency, func(g *raft.Group, replicas []raft.NodeID) raft.NodeID {
 		to := replicas[0]
-		if to == b.node || !wanted(g.ID(), to) || b.fitness(to) <= demoted || b.failedWithin(g.ID(), transferPause) {
+		if to == b.node || !wanted(g.ID(), to) || b.fitness(to) <= demoted || g.ReadsLess(to) ||
+			b.failedWithin(g.ID(), transferPause) {
 			return raft.NoNode
 		}
 		return to

@@ -19,7 +19,7 @@ type fitness int
 const (
 	absent   fitness = iota // it is down or stops
 	impaired                // its disk is full or broken
-	degraded                // its disk is slow, or has damaged records
+	slow
 	demoted
 	flapping
 	fit
@@ -29,9 +29,9 @@ func (b *balancer) fitness(node raft.NodeID) fitness {
 	switch disk := b.disk(node); {
 	case !b.host.Accepts(node):
 		return absent
-	case disk == nodestate.Slow, disk == nodestate.Damaged:
-		return degraded
-	case disk != nodestate.Healthy:
+	case disk == nodestate.Slow:
+		return slow
+	case disk != nodestate.Healthy && disk != nodestate.Damaged: // damage concerns single groups
 		return impaired
 	case b.isDemoted(node):
 		return demoted
@@ -52,8 +52,8 @@ func (b *balancer) successor(g *raft.Group, candidates []raft.NodeID, own fitnes
 	best, voters := own+1, g.Voters()
 	for _, n := range candidates {
 		switch f := b.fitness(n); {
-		case n == b.node || f < best || !slices.Contains(voters, n) || !g.CaughtUp(n):
-		case (own == impaired || own == degraded) && !b.records.of(n).stable(time.Now()): // its disk may be as bad
+		case n == b.node || f < best || !slices.Contains(voters, n) || !g.CaughtUp(n) || g.ReadsLess(n):
+		case (own == impaired || own == slow) && !b.records.of(n).stable(time.Now()): // its disk may be as bad
 		case f > best:
 			best, fittest = f, []raft.NodeID{n}
 		default:
@@ -96,10 +96,6 @@ func (v *View) handOver(ctx context.Context, own fitness) int {
 	moved := b.transfer(ctx, concurrency, func(g *raft.Group, replicas []raft.NodeID) raft.NodeID {
 		if own != absent && b.failedWithin(g.ID(), yieldPause) {
 			return raft.NoNode
-		}
-		if own == degraded && g.Unreadable() { // any intact replica is better, whatever else its disk has
-			out := func(n raft.NodeID) bool { return v.Outages.Has(n, g.ID()) }
-			return b.successor(g, slices.DeleteFunc(slices.Clone(replicas), out), absent)
 		}
 		return b.successor(g, replicas, own)
 	})

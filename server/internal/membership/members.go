@@ -87,6 +87,7 @@ func New(c Config) *Members {
 	m.reassigner.group = c.Replicas.Group
 	m.reassigner.image = n.image
 	m.reassigner.outages = c.Outages
+	m.reassigner.unreadable = c.Host.WithUnreadable
 	m.reassigner.tell = c.Control
 	peer.Handle(c.Peers, joinService, m.joins.serve)
 	for id := range n.book.lastSaved().Peers {

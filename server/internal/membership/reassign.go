@@ -53,11 +53,12 @@ const (
 //
 // A cancellation is a reassignment back to the original replicas, and has the same steps.
 type reassigner struct {
-	node    raft.NodeID
-	groups  func() []*raft.Group
-	group   func(raft.GroupID) *raft.Group // nil if it is not open
-	image   func() *cluster.Image
-	outages Outages
+	node       raft.NodeID
+	groups     func() []*raft.Group
+	group      func(raft.GroupID) *raft.Group // nil if it is not open
+	image      func() *cluster.Image
+	outages    Outages
+	unreadable func() map[raft.GroupID]bool // raft.Host.WithUnreadable
 	// tell sends a request to the controller; it is Controller.Do.
 	tell     func(context.Context, kmsg.Request) (kmsg.Response, error)
 	logger   *slog.Logger
@@ -123,8 +124,11 @@ func (r *reassigner) leadershipChanged(id raft.GroupID, l raft.Leadership) {
 // placement or outages have changed, and at groups that still had work in the last round. So its
 // cost does not depend on the number of partitions.
 func (r *reassigner) withWork() []*raft.Group {
-	image, outages := r.image(), r.outages.Version()
+	image, outages, unreadable := r.image(), r.outages.Version(), r.unreadable()
 	r.mu.Lock()
+	for id := range unreadable {
+		r.due[id] = struct{}{}
+	}
 	for _, c := range cluster.ChangedTopics(r.seenImage, image) {
 		if c.After == nil {
 			continue
@@ -150,7 +154,7 @@ func (r *reassigner) withWork() []*raft.Group {
 		switch {
 		case g == nil && slices.Contains(p.Replicas, r.node):
 			// The replica is about to open.
-		case g != nil && r.hasWork(image, g):
+		case g != nil && r.hasWork(image, g), g != nil && unreadable[id] && g.Leadership().Leader == r.node:
 			work = append(work, g)
 		default:
 			delete(due, id)

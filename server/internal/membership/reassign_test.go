@@ -74,6 +74,7 @@ func (noOutages) Version() uint64                    { return 0 }
 // A change of the metadata costs as much as the partitions that it changes, however many there are.
 func TestOnlyChangedPartitionsAreChecked(t *testing.T) {
 	r := newReassigner(1, slog.New(slog.DiscardHandler))
+	r.unreadable = func() map[raft.GroupID]bool { return nil }
 	image := cluster.NewImage()
 	for i := range 100 {
 		topic := &cluster.Topic{ID: cluster.TopicID{1, byte(i)}, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{2}}}}

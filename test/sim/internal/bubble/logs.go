@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+
+	"balsa/test/internal/check"
 )
 
 // logHandler writes the lines of all levels to the log of the run, with the simulated time. A
@@ -28,8 +30,11 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	})
 	line.WriteByte('\n')
 	h.node.world.writeLine(h.in.name, line.String())
-	if r.Message == "using the archive" {
+	switch r.Message {
+	case "using the archive":
 		h.in.leased.Store(true)
+	case "a replica has damaged records": // no simulated fault does that
+		h.node.world.Violate(check.Changed, "%s: %s", h.in.name, &line)
 	}
 	h.node.world.moments.onLog(h.node, r.Message, line.String())
 	return nil
