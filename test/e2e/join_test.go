@@ -96,8 +96,7 @@ func metadataVoters(t *testing.T, cl *kgo.Client) []int32 {
 	return voters
 }
 
-// TestLostDataDirectory deletes all data of a node. The node must refuse to start, unless it is
-// told to join.
+// TestLostDataDirectory replaces a disk as the manual says. TestNodeThatForgotIsRebuilt leaves out --join.
 func TestLostDataDirectory(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3)
@@ -108,11 +107,6 @@ func TestLostDataDirectory(t *testing.T) {
 	must(t, lost.Kill())
 	must(t, os.RemoveAll(lost.DataDir))
 	produce(t, cl, "kept", "c")
-	must(t, lost.Process.Start())
-	eventually(t, "it refuses to start", func() bool { return !lost.Running() })
-	if text, err := os.ReadFile(lost.Log); err != nil || !strings.Contains(string(text), "--join") {
-		t.Errorf("what it says does not help: %s, %v", lost.LastLines(3), err)
-	}
 	lost.Argv = append(lost.Argv, "--join", c.Seeds()[:strings.LastIndex(c.Seeds(), ",")])
 	must(t, c.Restore(within(t), lost))
 	inSync(t, c, "kept", 1, 2, 3)
