@@ -147,9 +147,9 @@ func (g *Group) admitItself() error {
 	return nil
 }
 
-// Replay gives an empty state machine the snapshot and the entries of the replica up to last, whether they
+// Load gives an empty state machine the snapshot and the entries of the replica up to last, whether they
 // are committed or not. A node without a majority does not learn which ones are.
-func (m *Metadata) Replay(machine StateMachine, last log.Index) error {
+func (m *Metadata) Load(machine StateMachine, last log.Index) error {
 	state, next := &metadataState{machine: machine}, uint64(1)
 	snapshots, err := m.snapshots.List()
 	if err != nil {

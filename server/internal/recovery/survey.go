@@ -45,7 +45,7 @@ func (n *node) report() (*report, error) {
 // replay returns the metadata as it is if all entries of this node's log count as committed.
 func (n *node) replay(own *raft.Standing) (*cluster.Image, error) {
 	machine := cluster.NewMachine()
-	err := n.Metadata.Replay(machine, own.LastIndex)
+	err := n.Metadata.Load(machine, own.LastIndex)
 	return machine.Image(), err
 }
 

@@ -33,7 +33,7 @@ func UnavailableHint(err error) string {
 	case "":
 		return cli.IsolatedHint
 	case kafkaerr.AwaitsMajority:
-		return "start the other nodes; if their disks are lost, see `balsa cluster recover --help`"
+		return "check that the others run; if disks are lost or rolled back, see `balsa cluster recover --help`"
 	}
 	return "name another node with --brokers; the log of this one says more"
 }
