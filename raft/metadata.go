@@ -101,6 +101,8 @@ func (h *Host) startMetadata(m *Metadata, dir string, members []NodeID) error {
 }
 
 // DropMetadata deletes the log and the snapshots in a directory of OpenMetadata, and leaves an empty log.
+//
+//nolint:forbidigo // the libraries keep these files outside log/vfs
 func DropMetadata(dir string) error {
 	if err := os.RemoveAll(filepath.Join(dir, "snapshots")); err != nil { // the name is the library's
 		return err

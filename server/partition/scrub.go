@@ -102,8 +102,9 @@ func (m *Manager) verify(ctx context.Context, r *localReplica, budget *int) erro
 	if now := m.Now(); s.next >= s.end && now.Sub(s.began).Abs() >= scrubPeriod {
 		s.next, s.end, s.began = 1, r.plog.LastIndex()+1, now
 	}
-	for cost := 0; !stop && *budget > 0 && s.next < s.end; *budget -= cost {
-		s.next, cost = read(s.next, s.end)
+	for !stop && *budget > 0 && s.next < s.end {
+		next, cost := read(s.next, s.end)
+		s.next, *budget = next, *budget-cost
 	}
 	return s.damage
 }

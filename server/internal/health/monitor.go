@@ -8,6 +8,7 @@ package health
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -131,12 +132,12 @@ func (m *Monitor) check(ctx context.Context) {
 	switch {
 	case is == was, is == nodestate.Full, is == nodestate.Damaged: // whoever finds these logs them
 	case is != nodestate.Healthy:
-		cause := slog.Duration("slowest fsync", p.slowest(time.Now()).Round(time.Millisecond))
+		cause := fmt.Sprint("slowest fsync: ", p.slowest(time.Now()).Round(time.Millisecond))
 		if p.err != nil {
-			cause = slog.Any("err", p.err)
+			cause = p.err.Error()
 		}
 		m.config.Logger.Error("the disk is unhealthy",
-			"condition", is, "dir", m.config.Dir, cause, "remedy", is.Remedy())
+			"condition", is, "dir", m.config.Dir, "cause", cause, "remedy", is.Remedy())
 	case was != nodestate.Full:
 		m.config.Logger.Info("the disk is healthy again", "dir", m.config.Dir)
 	}

@@ -11,7 +11,7 @@ func TestProbationGrowsWithEachFailure(t *testing.T) {
 	for i, step := range []struct {
 		worked  time.Duration
 		blamed  bool
-		seconds time.Duration
+		seconds int
 	}{
 		{time.Minute, true, 3},
 		{time.Minute, false, 3},
@@ -30,7 +30,7 @@ func TestProbationGrowsWithEachFailure(t *testing.T) {
 			t.Fatalf("during failure %d: %+v", i, r)
 		}
 		r = r.next(now, true, true, true)
-		if end := now.Add(step.seconds * time.Second); r.stable(end.Add(-1)) || !r.stable(end) {
+		if end := now.Add(time.Duration(step.seconds) * time.Second); r.stable(end.Add(-1)) || !r.stable(end) {
 			t.Errorf("after failure %d it waits %v, want %d s", i, r.probationEnd().Sub(now), step.seconds)
 		}
 	}
