@@ -104,7 +104,7 @@ func (s *Server) checkMetadata() admin.Check {
 	leader := s.Controller()
 	if leader == raft.NoNode || s.leaders.Contact.Isolated() {
 		remedy := "start a majority of the nodes, or mend the network"
-		if disk := s.diskCondition(); disk != nodestate.Healthy && disk != nodestate.Damaged {
+		if disk := s.diskCondition(); disk.AffectsNode() {
 			remedy = "its disk " + disk.Predicate() + "; if that is not the cause, " + remedy
 		}
 		reason := "this node hears no leader of the cluster's metadata: " + remedy

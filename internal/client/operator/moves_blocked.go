@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/nodestate"
 )
 
 // BlockedMoves are moves that need nodes which are down or full.
@@ -56,7 +55,7 @@ func hindrance(n *Node, dirs []kmsg.DescribeLogDirsResponseDir) string {
 	switch {
 	case isFull(dirs):
 		return "has a full disk"
-	case n.Seen.Disk != nodestate.Healthy && n.Seen.Disk != nodestate.Damaged:
+	case n.Seen.Disk.AffectsNode():
 		return "has a disk that " + n.Seen.Disk.Predicate()
 	case n.Down():
 		return "is down"

@@ -37,6 +37,9 @@ func (c Condition) Broken() bool {
 	return c == NoSpace || c == Hung || c == ReadOnly || c == Failing || c == Lost
 }
 
+// AffectsNode reports whether the fault hinders all of a node's work. Damage concerns single replicas.
+func (c Condition) AffectsNode() bool { return c != Healthy && c != Damaged }
+
 // Predicate completes a sentence that begins with "the disk".
 func (c Condition) Predicate() string {
 	switch c {

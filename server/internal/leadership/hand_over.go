@@ -31,7 +31,7 @@ func (b *balancer) fitness(node raft.NodeID) fitness {
 		return absent
 	case disk == nodestate.Slow:
 		return slow
-	case disk != nodestate.Healthy && disk != nodestate.Damaged: // damage concerns single groups
+	case disk.AffectsNode():
 		return impaired
 	case b.isDemoted(node):
 		return demoted

@@ -79,7 +79,7 @@ func (n *node) execute(ctx context.Context, p *plan, empty bool) error {
 	}
 	var shards, partitions []revival
 	for _, r := range final.revivals {
-		if r.Group.Topic == cluster.CoordinatorTopic {
+		if isShard(r.Group) {
 			shards = append(shards, r)
 		} else {
 			partitions = append(partitions, r)
