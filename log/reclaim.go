@@ -15,7 +15,7 @@ type OffsetRange struct{ First, Last Offset }
 // ReclaimArgs are the arguments of Reclaim.
 type ReclaimArgs struct {
 	// Start is the log start offset. TrimPrefix frees the records below it without a rewrite, so they
-	// are a reason for one only in a segment that has stopped changing.
+	// are a reason for one only when it has stopped moving.
 	Start Offset
 	// Finished returns the offsets from one up to another, which is exclusive, that nobody needs any
 	// more. They ascend, are committed, and belong to no open transaction.

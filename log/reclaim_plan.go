@@ -13,6 +13,8 @@ const (
 	busyFraction  = 2
 	quietFraction = 8
 	quietTime     = time.Minute
+	// stallTime is how long the log start must stay in place until the records before it count.
+	stallTime = 2 * time.Second
 	// recheckTime is the least time between two looks at a segment that can only find a little more.
 	recheckTime = time.Hour
 
@@ -36,6 +38,8 @@ type usage struct {
 	surveyed survey
 	current  bool      // nothing has changed since the survey
 	measured time.Time // when its records were last read
+	start    Offset    // the log start offset, if it lies in the segment
+	moved    time.Time // when start last changed
 }
 
 // findDue returns the positions of the segments that are due, in ascending order.
@@ -57,7 +61,10 @@ func (r *reclaiming) findDue(ctx context.Context, v *view) (due []int, err error
 		}
 		garbage, fraction := s.usage.surveyed.garbage, int64(busyFraction)
 		if s.usage.isQuiet(now) {
-			garbage, fraction = garbage+s.usage.surveyed.front, quietFraction
+			fraction = quietFraction
+		}
+		if s.usage.isQuiet(now) || s.usage.isStalled(now) {
+			garbage += s.usage.surveyed.front
 		}
 		least := config.SegmentBytes / sealedGarbageParts
 		if k == len(v.segments)-1 {
@@ -75,6 +82,9 @@ func (r *reclaiming) findDue(ctx context.Context, v *view) (due []int, err error
 
 func (u *usage) isQuiet(now time.Time) bool { return now.Sub(u.changed) >= quietTime }
 
+// isStalled says whether the log start has stopped in the segment.
+func (u *usage) isStalled(now time.Time) bool { return u.start > 0 && now.Sub(u.moved) >= stallTime }
+
 // look brings the usage of segment k up to date. It reads the segment only if the result may be quite
 // different from the last survey. So it does not read a backlog that merely waits.
 func (r *reclaiming) look(ctx context.Context, v *view, k int, now time.Time) error {
@@ -91,11 +101,15 @@ func (r *reclaiming) look(ctx context.Context, v *view, k int, now time.Time) er
 	if u.changed.IsZero() || finished != u.finished || size != u.size {
 		u.finished, u.size, u.changed, u.current = finished, size, now, false
 	}
+	if r.Start > s.base && r.Start != u.start {
+		u.start, u.moved = r.Start, now
+	}
 	was := &u.surveyed
+	moreDeleted := u.isStalled(now) && was.start != r.Start
 	moreFinished := inner > was.inner && (inner-was.inner)*quietFraction >= was.live
 	moreObsolete := max(was.obsoleteTo, s.baseIndex-1) < min(r.ObsoleteTo, nextIndex-1)
 	stale := !u.current && finished > 0 && u.isQuiet(now) || was.headers && now.Sub(was.at) >= recheckTime
-	if moreFinished || moreObsolete || inner < was.inner || stale {
+	if moreFinished || moreDeleted || moreObsolete || inner < was.inner || stale {
 		found, err := r.survey(s, size, ranges)
 		if err != nil {
 			return err

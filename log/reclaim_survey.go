@@ -21,12 +21,13 @@ type survey struct {
 	inner      int64 // finished offsets from the log start offset on
 	live       int64 // offsets that are not finished
 	obsoleteTo Index
+	start      Offset
 }
 
 // survey estimates the garbage in the first bytes of a segment. It assumes that the records of a batch
 // have the same size.
 func (r *reclaiming) survey(s *segment, size int64, finished []OffsetRange) (survey, error) {
-	found, next := survey{obsoleteTo: r.ObsoleteTo}, s.baseIndex
+	found, next := survey{obsoleteTo: r.ObsoleteTo, start: r.Start}, s.baseIndex
 	_, err := s.headers(size, func(h *batch.Header) bool {
 		garbage, count := int64(0), int64(h.Count)
 		switch next += Index(h.Entries()); {

@@ -87,6 +87,7 @@ type ReachedLimit struct {
 // QueueHealth has the problems that a broker sees in queues, and in other topics of share groups.
 type QueueHealth struct {
 	Misplaced map[string]Misplaced `json:"misplaced,omitempty"` // by topic; not all if there are many
+	Full      map[string]string    `json:"full,omitempty"`      // the queue.overflow of each full queue; likewise
 }
 
 // Misplaced counts messages that their producers sent to another partition than Java's producer and

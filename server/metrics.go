@@ -77,6 +77,7 @@ func (s *Server) amqpCounts() (messages map[string]int64, channels, consumers, b
 	n := s.frontEnds.amqp.Stats()
 	return map[string]int64{
 		"published": n.Published, "unroutable": n.Unroutable, "refused": n.Refused,
+		"dormant":   s.guard.owners.Withheld(),
 		"delivered": n.Delivered, "acknowledged": n.Acknowledged,
 	}, channels, consumers, blocked
 }

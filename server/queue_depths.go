@@ -2,7 +2,6 @@ package server
 
 import (
 	"balsa/internal/keylimit"
-	"balsa/server/cluster"
 	"balsa/server/delivery"
 	"balsa/server/metrics"
 	"balsa/server/partition"
@@ -12,12 +11,7 @@ import (
 func (s *Server) queueDepths() metrics.Queues {
 	sums := depthSums{at: map[[2]string]int{}}
 	// A topic gets a number only where it has a leader. Otherwise 0 would stand for unknown.
-	letters, hasLetters := map[string]int64{}, map[string]bool{}
-	for _, configs := range s.Image().GroupConfigs {
-		if topic := configs[cluster.ConfigDeadLetterTopic]; topic != "" {
-			hasLetters[topic] = true
-		}
-	}
+	letters, sources := map[string]int64{}, s.resolver.DeadLetterSources(s.Image())
 	for _, p := range s.manager.Partitions() {
 		if !p.Leads() {
 			continue
@@ -25,12 +19,13 @@ func (s *Server) queueDepths() metrics.Queues {
 		start, end, _ := p.Offsets()
 		undone := int64(end - start)
 		for _, d := range p.Delivery().Depths() {
+			countUnread(p, &d)
 			sums.add(p, &d)
 			if d.Group == p.Topic { // redrives read dead letters as this group
 				undone = d.Waiting + d.InFlight + d.Delayed
 			}
 		}
-		if hasLetters[p.Topic] {
+		if len(sources[p.Topic]) > 0 {
 			letters[p.Topic] += undone
 		}
 	}
@@ -39,6 +34,18 @@ func (s *Server) queueDepths() metrics.Queues {
 		misplaced[topic] = m.Total()
 	}
 	return metrics.Queues{Depths: sums.depths, DeadLetters: letters, Misplaced: misplaced}
+}
+
+// countUnread corrects a depth for the records that the group has not read: they may be delayed,
+// unwanted or duplicates. It uses the counts of `balsa queue stats`.
+func countUnread(p *partition.Partition, d *delivery.Depth) {
+	if d.Waiting == 0 {
+		return
+	}
+	if n, err := p.Delivery().Progress(d.Group, 0); err == nil {
+		d.Waiting, d.InFlight, d.Delayed = max(n.Lag-n.InFlight-n.Delayed, 0), n.InFlight, n.Delayed
+		d.DeadLettering = n.DeadLettering
+	}
 }
 
 // depthSums has a depth for each topic and group.

@@ -14,6 +14,7 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/internal/initial"
 	"balsa/server/internal/membership"
 )
 
@@ -38,7 +39,9 @@ func NewRehearsal(c config.Config) *Rehearsal {
 const maxRehearsedBrokers = 100
 
 // Topic returns the error with which the controller would refuse a topic.
-func (r *Rehearsal) Topic(t Topic) error { return t.create(context.Background(), r.stage, true) }
+func (r *Rehearsal) Topic(t Topic) error {
+	return (*initial.Topic)(&t).Create(context.Background(), r.stage, true)
+}
 
 // Queue returns the error with which the controller would refuse a queue.
 func (r *Rehearsal) Queue(spec queue.Spec) error {

@@ -143,7 +143,6 @@ func anyHost(caller access.Caller, authorize bool) access.Caller {
 // Package sqs looks for these methods beyond sqs.Queues.
 var _, _ interface {
 	extension.QueueDescriber[queue.Stored]
-	extension.DelayChecker
 } = (*sqsQueues)(nil), uncheckedQueues{}
 
 // sqsQueues implements sqs.Queues for a caller. All methods but Names are those of the Pool.

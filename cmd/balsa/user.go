@@ -20,6 +20,7 @@ type userCmd struct {
 	List     userListCmd     `cmd:"" help:"List the users."`
 	Password userPasswordCmd `cmd:"" help:"Give a user a new password."`
 	Delete   userDeleteCmd   `cmd:"" help:"Delete users."`
+	Adopt    userAdoptCmd    `cmd:"" help:"Take over the groups, schedules and bindings of a user."`
 
 	CreateKey userCreateKeyCmd `cmd:"" help:"Create an access key for clients of Amazon SQS."`
 	ListKeys  userListKeysCmd  `cmd:"" help:"List the access keys, without their secrets."`
@@ -277,6 +278,7 @@ func (c *userDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 			continue
 		}
 		fmt.Fprintf(std.Out, "deleted user %s\n", user)
+		tellOwned(ctx, std, cluster, user)
 		if bindings, _ := cluster.ACLsOf(ctx, user); len(bindings) > 0 {
 			fmt.Fprintf(std.Err, "a new user of that name would have the ACLs of %s, %d in all; `balsa acl remove %s` removes them\n",
 				user, len(bindings), safetext.Flag("--user", user))

@@ -84,6 +84,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.topic }} has {{ $value }} dead letters."
+      - alert: BalsaDormantBinding
+        expr: sum by (job) (increase(balsa_amqp_messages_total{event="dormant"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages miss a queue, because the owner of its binding lacks a right. Run balsa doctor."
       - alert: BalsaScheduleOverdue
         expr: time() - max by (job, topic, schedule) (balsa_schedule_next_tick_timestamp_seconds) > 180
         for: 2m

@@ -9,7 +9,6 @@ package extension
 import (
 	"context"
 	"log/slog"
-	"time"
 )
 
 // NearClient is a queue.Client in the process of a broker.
@@ -41,9 +40,4 @@ type ShareReporter[TopicPartition, ShareState any] interface {
 type QueueDescriber[Stored any] interface {
 	Exists(ctx context.Context, name string) error
 	Stored(ctx context.Context, name string) ([]Stored, error)
-}
-
-// DelayChecker is an sqs.Queues that knows whether the brokers keep a delay above queue.MaxDelay.
-type DelayChecker interface {
-	CheckDelay(ctx context.Context, d time.Duration) error
 }

@@ -31,6 +31,8 @@ type Report struct {
 	DueSince int64 `json:"due_since,omitempty"`
 	// Misplaced is about the partition, for all its groups. It is nil if there are no such messages.
 	Misplaced *Misplaced `json:"misplaced,omitempty"`
+	// Overflow is the value of queue.overflow if the group is at the limit of length.
+	Overflow string `json:"overflow,omitempty"`
 }
 
 // JSON returns the report as brokers send it.

@@ -35,6 +35,13 @@ const (
 	// has no value, and needs level 5 of queue.version. In each partition of the response it is their
 	// number: int64.
 	Purge = 10005 // ShareAcknowledgeRequest, ShareAcknowledgeResponse.Partitions
+	// CancelRunning is Cancel, and also ends the retries of a record in flight. Promote ends the delay of
+	// a record instead. They have no value, and need level 6 of queue.version.
+	CancelRunning = 10006 // ShareAcknowledgeRequest
+	Promote       = 10007 // ShareAcknowledgeRequest
+	// KeepReceipt means that released records can still be accepted until their next delivery. It has
+	// no value.
+	KeepReceipt = 10008 // ShareAcknowledgeRequest
 	// Delivery is the delivery count with which the member received the records: int16. The broker
 	// refuses the batch if one of them was delivered again since. Brokers with a queue.version below
 	// 2 may ignore it.
@@ -80,6 +87,8 @@ const (
 	// DeadLetterTopic is the name of the group's dead-letter topic. The response has it if the client
 	// may describe that topic.
 	DeadLetterTopic = 10004 // DescribeShareGroupOffsetsResponse.Groups
+	// ExchangeTargets likewise has the queues behind the group's dead-letter exchange, between spaces.
+	ExchangeTargets = 10005 // DescribeShareGroupOffsetsResponse.Groups
 
 	// States has the states of records for a share group, as JSON. The response has it if the request
 	// names one partition and has WantStates, whose value names the group and the first offset, as
@@ -97,8 +106,10 @@ const (
 	IsQueue     = 10005 // MetadataResponse.Topics
 	WantIsQueue = 10005 // MetadataRequest
 	// Gather means that the messages without a key and an id belong into partition 0, because the
-	// queue limits them or compares their content. It has no value.
-	Gather = 10012 // MetadataResponse.Topics
+	// queue limits them or compares their content. GatherAll means that those with an id do, too: see
+	// queueing.Placement. They have no value.
+	Gather    = 10012 // MetadataResponse.Topics
+	GatherAll = 10013 // MetadataResponse.Topics
 	// Sources has no value in a request, and asks for the queueing.Sources of the topics. Each topic
 	// of the response then has them: as JSON, or empty if there are none.
 	Sources = 10030 // MetadataRequest, MetadataResponse.Topics
@@ -119,6 +130,8 @@ const (
 	// partition in the request has WantRepeated, which has no value.
 	Repeated     = 10000 // ProduceResponse.Partitions
 	WantRepeated = 10000 // ProduceRequest.Partitions
+	// LeaveRefused asks for queueing.LeaveRefused. It has no value.
+	LeaveRefused = 10001 // ProduceRequest.Partitions
 
 	// SQSPort is the port at which the broker that answers serves clients of Amazon SQS: int64. The
 	// response has it if there is one, and if the request has WantSQSPort, which has no value.
@@ -129,6 +142,8 @@ const (
 	// Topology reads the AMQP topology. It has no value in a request, and routing.Entries in the
 	// response.
 	Topology = 10050 // DescribeClusterRequest, DescribeClusterResponse
+	// Owned is an owned.Query, and in the response owned.Things. Only brokers that enforce ACLs answer.
+	Owned = 10070 // DescribeClusterRequest, DescribeClusterResponse
 	// NodeState has no value in a request. The brokers of the response then have a nodestate.State as
 	// JSON, unless it is empty.
 	NodeState = 10060 // DescribeClusterRequest, DescribeClusterResponse.Brokers
@@ -157,12 +172,19 @@ const (
 	// group in the response has Adopted, which has no value.
 	Adopt   = 10020 // IncrementalAlterConfigsRequest.Resources
 	Adopted = 10020 // IncrementalAlterConfigsResponse.Resources
+	// Expected maps configs to the values that they must have before the change, as JSON. An empty value
+	// means not set. If one differs, the resource gets INVALID_UPDATE_VERSION.
+	Expected = 10030 // IncrementalAlterConfigsRequest.Resources
 	// OwnerEdit is an owner.Edit that a broker sends to the controller. Brokers remove it from the
 	// requests of clients.
 	OwnerEdit = 10100 // AlterConfigsRequest.Resources, IncrementalAlterConfigsRequest.Resources
 	// Routing changes the AMQP topology. It has routing.Operations, and in the response
 	// routing.Results.
 	Routing = 10050 // IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse
+
+	// Groups is a queueing.DeletedGroups as JSON. Their configs are removed together with the topic. If
+	// the caller may not do that, no topic of the request is deleted.
+	Groups = 10000 // DeleteTopicsRequest.Topics
 
 	// ForeignTopic, in a group of a DescribeConfigs response, means that the group's dead-letter
 	// topic may belong to somebody else. It has no value.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 )
 
@@ -24,12 +25,15 @@ type Kind int8
 const (
 	Gap     Kind = 0 // there is no message at this offset
 	Accept  Kind = 1 // done
-	Release Kind = 2 // deliver it again
+	Release Kind = 2 // deliver it again; the receipt is spent
 	Reject  Kind = 3 // never deliver it again
 	Renew   Kind = 4 // the lock begins anew
 	// Return releases a message that no application has seen. balsa's brokers do not count that
 	// delivery; Kafka's do.
 	Return Kind = -1
+	// Unlock ends the visibility timeout now. Unlike after a Release, the receipt can still accept the
+	// message until somebody receives it, as in SQS.
+	Unlock Kind = -2
 )
 
 // Place is the position of a message in its topic.
@@ -281,6 +285,9 @@ func (m *Member) acknowledgeAt(
 		protocol.SetMillisTag(&req.UnknownTags, protocol.TagReleaseDelay, span)
 	case kind == Return:
 		req.UnknownTags.Set(protocol.TagReturn, nil)
+		kind = Release
+	case kind == Unlock:
+		req.UnknownTags.Set(tagged.KeepReceipt, nil)
 		kind = Release
 	}
 	if how.reason != "" {

@@ -36,6 +36,15 @@ func (q *Queues) Adopt(ctx context.Context, group, topic string) (deadLetters st
 		}
 		return "", &GroupError{Queue: topic, Group: group, Groups: all.of(topic)}
 	}
+	if err := q.AdoptHold(ctx, group, topic); err != nil {
+		return "", err
+	}
+	topics, err := q.deadLetterTopics(ctx, group)
+	return topics[group], err
+}
+
+// AdoptHold is Adopt for a group of any type. It does not check that the group reads the topic.
+func (q *Queues) AdoptHold(ctx context.Context, group, topic string) error {
 	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
 	resource.UnknownTags.Set(protocol.TagAdopt, []byte(topic))
@@ -49,11 +58,10 @@ func (q *Queues) Adopt(ctx context.Context, group, topic string) (deadLetters st
 		adopted = protocol.HasTag(&answer.UnknownTags, protocol.TagAdopted)
 	}
 	if err != nil {
-		return "", fmt.Errorf("adopt group %s: %w", group, err)
+		return fmt.Errorf("adopt group %s: %w", group, err)
 	}
 	if !adopted {
-		return "", ErrNoOwners
+		return ErrNoOwners
 	}
-	topics, err := q.deadLetterTopics(ctx, group)
-	return topics[group], err
+	return nil
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
-	"balsa/protocol"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 )
 
 // Errors of a Cancellation.
@@ -43,11 +44,39 @@ type Cancellation struct {
 const maxCancels = 32
 
 // Cancel takes back messages that wait, whether they are due or delayed. No group of their queue gets
-// them afterwards, and they do not become dead letters. It returns a result for each id, in their order.
+// them afterwards, and they do not become dead letters. From level 6 of queue.version on, that holds for
+// later groups too. It returns a result for each id, in their order.
 //
 // Cancel needs the rights of a worker, and passes over groups that the client may not describe. After
 // an error it has cancelled nothing: *NotFoundError, *NotQueueError, *GroupError, *LevelError.
 func (q *Queues) Cancel(ctx context.Context, ids ...ID) ([]Cancellation, error) {
+	return q.changeMessages(ctx, messageChange{tagged.Cancel, jobsLevel, "cancelling a message"}, ids)
+}
+
+// CancelRunning is Cancel, also for messages in flight. Their workers are not interrupted, but the
+// messages get no further delivery and no dead letter.
+func (q *Queues) CancelRunning(ctx context.Context, ids ...ID) ([]Cancellation, error) {
+	how := messageChange{tagged.CancelRunning, queueing.MarksLevel, "cancelling a running job"}
+	return q.changeMessages(ctx, how, ids)
+}
+
+// Promotion is the result of Promote for one message. It is due for its Groups.
+type Promotion = Cancellation
+
+// Promote makes delayed messages due now, also those that wait for a retry. They keep their ids and
+// delivery counts. A message that is due already is no error. Rights and errors are those of Cancel.
+func (q *Queues) Promote(ctx context.Context, ids ...ID) ([]Promotion, error) {
+	return q.changeMessages(ctx, messageChange{tagged.Promote, queueing.MarksLevel, "promoting a message"}, ids)
+}
+
+// messageChange is an operation on a message that needs no receipt.
+type messageChange struct {
+	tag   uint32
+	level int16  // of queueFeature
+	what  string // see LevelError
+}
+
+func (q *Queues) changeMessages(ctx context.Context, how messageChange, ids []ID) ([]Cancellation, error) {
 	topics, groups := map[string]topic{}, map[string][]string{}
 	for _, id := range ids {
 		var err error
@@ -61,7 +90,7 @@ func (q *Queues) Cancel(ctx context.Context, ids ...ID) ([]Cancellation, error) 
 			return nil, err
 		}
 	}
-	if err := q.needJobsLevel(ctx, "cancelling a message"); err != nil {
+	if err := q.needLevel(ctx, how.level, how.what); err != nil {
 		return nil, err
 	}
 	results := make([]Cancellation, len(ids))
@@ -70,7 +99,7 @@ func (q *Queues) Cancel(ctx context.Context, ids ...ID) ([]Cancellation, error) 
 	for i, id := range ids {
 		slots <- struct{}{}
 		running.Go(func() {
-			results[i] = q.cancel(ctx, topics[id.Queue], groups[id.Queue], id)
+			results[i] = q.changeMessage(ctx, how.tag, topics[id.Queue], groups[id.Queue], id)
 			<-slots
 		})
 	}
@@ -78,15 +107,15 @@ func (q *Queues) Cancel(ctx context.Context, ids ...ID) ([]Cancellation, error) 
 	return results, nil
 }
 
-// cancel cancels a message for each group, also if that fails for some.
-func (q *Queues) cancel(ctx context.Context, t topic, groups []string, id ID) Cancellation {
+// changeMessage changes a message for each group, also if that fails for some.
+func (q *Queues) changeMessage(ctx context.Context, tag uint32, t topic, groups []string, id ID) Cancellation {
 	c := Cancellation{ID: id}
 	if id.Offset < 0 || !slices.ContainsFunc(t.partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == id.Partition }) {
 		c.Err = ErrNoMessage
 		return c
 	}
 	for _, group := range groups {
-		lost, err := q.cancelFor(ctx, t, group, id.Place)
+		lost, err := q.changeFor(ctx, tag, t, group, id.Place)
 		switch done := errors.Is(err, ErrDone); {
 		case err == nil || done && lost:
 			c.Groups, c.Unsure = append(c.Groups, group), c.Unsure || done
@@ -105,13 +134,13 @@ func (q *Queues) cancel(ctx context.Context, t topic, groups []string, id ID) Ca
 	return c
 }
 
-// cancelFor cancels a message for one group, and retries until Patience ends. lost means that an
+// changeFor changes a message for one group, and retries until Patience ends. lost means that an
 // attempt may have succeeded although it has failed.
-func (q *Queues) cancelFor(ctx context.Context, t topic, group string, at Place) (lost bool, err error) {
+func (q *Queues) changeFor(ctx context.Context, tag uint32, t topic, group string, at Place) (lost bool, err error) {
 	for until := time.Now().Add(q.timeout()); ; {
 		err = &LeaderError{t.name, at.Partition}
 		if leader := t.leader(at.Partition); leader >= 0 {
-			err = q.cancelAt(ctx, leader, t.id, group, at)
+			err = q.changeAt(ctx, tag, leader, t.id, group, at)
 		}
 		if errors.Is(err, kerr.InvalidRecordState) {
 			return lost, refusedCancel(err)
@@ -142,12 +171,12 @@ func refusedCancel(err error) error {
 	return err
 }
 
-// cancelAt sends one request. Its member holds no message, so a broker that ignored the tagged field
+// changeAt sends one request. Its member holds no message, so a broker that ignored the tagged field
 // would refuse the acknowledgement.
-func (q *Queues) cancelAt(ctx context.Context, leader int32, topicID [16]byte, group string, at Place) error {
+func (q *Queues) changeAt(ctx context.Context, tag uint32, leader int32, topic [16]byte, group string, at Place) error {
 	p := kmsg.NewShareAcknowledgeRequestTopicPartition()
 	p.Partition, p.AcknowledgementBatches = at.Partition, batches(Accept, []Receipt{{Offset: at.Offset}})
-	_, err := q.acknowledgeTagged(ctx, leader, topicID, group, p, protocol.TagCancel)
+	_, err := q.acknowledgeTagged(ctx, leader, topic, group, p, tag)
 	return err
 }
 

@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Change has new values for settings of a queue.
@@ -138,28 +135,15 @@ func (e *edit) read(options []option, have configValues, group string) (map[stri
 	return configs, nil
 }
 
-// apply sets the dead-letter topic before the time to live, so that expired messages go there.
+// apply creates a missing dead-letter topic, and then sets all configs at once.
 func (e *edit) apply(ctx context.Context, validateOnly bool) error {
 	q, name := e.queues, e.queue.name
 	if letters := e.configs.Group[ConfigDeadLetters]; letters != "" {
 		spec := Spec{Name: name, Partitions: int32(len(e.queue.partitions)), Replicas: int16(e.queue.replicas())}
-		created, err := (&creation{Queues: q, spec: spec}).createTopic(ctx, letters, AckPolicy, true, validateOnly)
-		if err == nil && !validateOnly && !created.Existed { // another queue keeps its own settings
-			err = q.subscribeDeadLetters(ctx, letters)
-		}
-		if err != nil {
+		if err := (&creation{Queues: q, spec: spec}).ensureDeadLetters(ctx, letters, validateOnly); err != nil {
 			return err
 		}
 	}
-	if len(e.configs.Group) > 0 {
-		if err := q.setGroupConfigs(ctx, e.group, e.configs.Group, validateOnly); err != nil {
-			return err
-		}
-	}
-	if len(e.configs.Topic) > 0 {
-		if err := q.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, name, e.configs.Topic, validateOnly); err != nil {
-			return fmt.Errorf("set configs of queue %s: %w", name, err)
-		}
-	}
-	return nil
+	all := []alteration{ofGroup(e.group, e.configs.Group), ofTopic(name, e.configs.Topic)}
+	return q.alter(ctx, validateOnly, withConfigs(all)...)
 }

@@ -36,7 +36,7 @@ type Queues struct {
 	near   int32                         // the broker in this process, or -1
 	cursor atomic.Uint32                 // chooses the partition of the next messages without a key
 
-	atJobsLevel atomic.Bool // see needJobsLevel
+	level atomic.Int32 // the cluster has at least this level of queueFeature
 
 	// decoding bounds the fetches that decompress at once. More would only take more memory.
 	decoding chan struct{}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,55 +16,6 @@ import (
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 )
-
-// Spec describes a queue to create. The brokers' defaults apply to fields that are zero.
-type Spec struct {
-	Name       string // of the queue and its topic
-	Partitions int32
-	Replicas   int16 // of each partition
-	// Groups get every message; several make a fan-out queue. Default: one with the queue's name.
-	Groups []string
-	// Filter says which messages the groups get, as a filter policy in JSON: see package
-	// balsa/server/filter. Empty: all, or as it was set before.
-	Filter        string
-	Visibility    time.Duration // how long a received message is hidden from others
-	MaxDeliveries int           // how often a message is delivered before it is given up
-	MaxInFlight   int           // how many messages of a partition can be received and not acknowledged
-	Ordered       bool          // messages with the same key are delivered in order, one at a time
-	TTL           time.Duration // how long a message waits at most; 0: without limit
-	Fair          bool          // the keys of waiting messages take turns
-	// PerKey and Rate limit the messages of each key: see Limit.
-	PerKey, Rate string
-	// Deduplicate says which messages are stored only once within Window. DeduplicateID: messages
-	// with the same DeduplicationID. DeduplicateContent: also messages with the same value. A
-	// repeated message must go to the same partition, as Send does it if there is a key or an id.
-	Deduplicate string
-	Window      time.Duration
-	// Unique takes the place of Window: a message is repeated until all groups have acknowledged it or
-	// given it up. An empty Deduplicate then means DeduplicateID.
-	Unique bool
-	// DeadLetters is the topic for messages that are given up. Default: the topic that the groups
-	// use already, or else Name with DeadLetterSuffix. A queue whose name ends with that suffix has
-	// none.
-	DeadLetters   string
-	NoDeadLetters bool // messages that are given up are deleted
-	// Configs are further configs of the queue's topic.
-	Configs map[string]string
-	// IfNotExists makes it a success that the queue exists. Missing groups are created, and the
-	// groups' configs are set. The topic stays as it is: see Differences.
-	IfNotExists bool
-	// GroupConfigs are further configs of each group. An empty value returns one to its default.
-	GroupConfigs map[string]string
-}
-
-// Values of Spec.Deduplicate.
-const (
-	DeduplicateID      = "id"
-	DeduplicateContent = "content"
-)
-
-// DeadLetterSuffix is appended to the name of a queue for its dead-letter topic.
-const DeadLetterSuffix = queueing.DeadLetterSuffix
 
 // Created is a queue that Create made, or found.
 type Created struct {
@@ -107,19 +57,34 @@ func (q *Queues) Validate(ctx context.Context, spec Spec) error {
 	return err
 }
 
-// prepare sets the missing fields of a spec, and lets the brokers check it.
+// prepare lets the brokers check a spec.
 func (q *Queues) prepare(ctx context.Context, spec Spec) (*creation, error) {
-	if len(spec.Groups) == 0 {
-		spec.Groups = []string{spec.Name}
-	}
 	if spec.DeadLetters == spec.Name {
 		return nil, fmt.Errorf("queue %s cannot hold its own dead letters", spec.Name)
 	}
-	c := &creation{Queues: q, spec: spec}
-	if err := c.chooseDeadLetters(ctx); err != nil {
+	c, err := q.newCreation(ctx, spec)
+	if err != nil {
 		return nil, err
 	}
 	return c, c.validate(ctx)
+}
+
+// newCreation sets the missing fields of a spec.
+func (q *Queues) newCreation(ctx context.Context, spec Spec) (*creation, error) {
+	if len(spec.Groups) == 0 {
+		spec.Groups = []string{spec.Name}
+	}
+	c := &creation{Queues: q, spec: spec, setUp: map[string]bool{}}
+	if spec.IfNotExists && q.Exists(ctx, spec.Name) == nil {
+		for _, group := range spec.Groups {
+			have, err := q.groupValues(ctx, group)
+			if unlessDenied(err) != nil {
+				return nil, err
+			}
+			c.setUp[group] = have.isSetUp()
+		}
+	}
+	return c, c.chooseDeadLetters(ctx)
 }
 
 // chooseDeadLetters sets the dead-letter topic of a queue; it stays empty if the queue has none.
@@ -140,7 +105,9 @@ func (c *creation) chooseDeadLetters(ctx context.Context) error {
 	}
 	switch found := distinct(topics, spec.Groups); len(found) {
 	case 0:
-		spec.DeadLetters = spec.Name + DeadLetterSuffix
+		if slices.ContainsFunc(spec.Groups, func(group string) bool { return !c.setUp[group] }) {
+			spec.DeadLetters = spec.Name + DeadLetterSuffix
+		}
 	case 1:
 		spec.DeadLetters, c.routed = found[0], topics
 		return c.inherit(ctx)
@@ -172,8 +139,9 @@ func (e *AmbiguousError) Error() string {
 type creation struct {
 	*Queues
 
-	spec Spec
-	made []string // topics that did not exist before
+	spec  Spec
+	made  []string        // topics that did not exist before
+	setUp map[string]bool // the groups of an existing queue that have their configs
 	// routed has the groups that name the dead-letter topic already, if the caller has named none.
 	// Another user may have chosen it, and must stay its owner.
 	routed  map[string]string
@@ -195,6 +163,9 @@ func (c *creation) groupConfigs(group string) map[string]string {
 		ConfigMaxInFlight: strconv.Itoa(c.spec.MaxInFlight),
 	}
 	maps.DeleteFunc(configs, func(_, value string) bool { return value == "0" })
+	if _, implied := queueing.ImpliedConfigs(group); group == c.spec.Name && !c.setUp[group] {
+		maps.Copy(configs, implied)
+	}
 	if c.spec.Ordered {
 		configs[ConfigOrdering] = "key"
 	}
@@ -230,14 +201,41 @@ func (c *creation) validate(ctx context.Context) error {
 		}
 	}
 	if c.spec.DeadLetters != "" && !c.foreign {
-		if _, err := c.createTopic(ctx, c.spec.DeadLetters, AckPolicy, true, true); err != nil {
+		if err := c.ensureDeadLetters(ctx, c.spec.DeadLetters, true); err != nil {
 			return err
 		}
 	}
-	for _, group := range c.spec.Groups {
-		if err := c.setGroupConfigs(ctx, group, c.groupConfigs(group), true); err != nil {
-			return err
+	return c.setUpGroups(ctx, true)
+}
+
+// ensureDeadLetters creates a dead-letter topic and its group, unless they exist. The client needs no
+// rights on the group of an existing topic, which may be another team's queue.
+func (c *creation) ensureDeadLetters(ctx context.Context, topic string, validateOnly bool) error {
+	created, err := c.createTopic(ctx, topic, AckPolicy, true, validateOnly)
+	if err != nil {
+		return err
+	}
+	if err = c.subscribeDeadLetters(ctx, topic, validateOnly); created.Existed {
+		return unlessDenied(err)
+	}
+	return err
+}
+
+// setUpGroups sets the configs of all groups in one request.
+func (c *creation) setUpGroups(ctx context.Context, validateOnly bool) error {
+	var all []alteration
+	for _, group := range slices.Compact(slices.Sorted(slices.Values(c.spec.Groups))) {
+		a := ofGroup(group, c.groupConfigs(group))
+		a.configs[ConfigOffsetReset] = fromStart
+		if c.spec.OnlyFinish {
+			a.expected = map[string]string{ConfigOffsetReset: ""}
 		}
+		if !c.spec.OnlyFinish || !c.setUp[group] {
+			all = append(all, a)
+		}
+	}
+	if err := c.alter(ctx, validateOnly, all...); !errors.Is(err, ErrConflict) {
+		return err
 	}
 	return nil
 }
@@ -247,10 +245,7 @@ func (c *creation) validate(ctx context.Context) error {
 func (c *creation) create(ctx context.Context) (created Created, err error) {
 	created = Created{Name: c.spec.Name, Groups: c.spec.Groups, DeadLetters: c.spec.DeadLetters}
 	if c.spec.DeadLetters != "" && !c.foreign {
-		if _, err := c.createTopic(ctx, c.spec.DeadLetters, AckPolicy, true, false); err != nil {
-			return created, err
-		}
-		if err := c.subscribeDeadLetters(ctx, c.spec.DeadLetters); err != nil {
+		if err := c.ensureDeadLetters(ctx, c.spec.DeadLetters, false); err != nil {
 			return created, err
 		}
 	}
@@ -266,27 +261,15 @@ func (c *creation) create(ctx context.Context) (created Created, err error) {
 		}
 		created.Partitions, created.Replicas = int32(len(t.partitions)), int16(t.replicas())
 	}
+	if err := c.setUpGroups(ctx, false); err != nil {
+		return created, err
+	}
 	for _, group := range c.spec.Groups {
-		if err := c.subscribeFromStart(ctx, c.spec.Name, group, c.groupConfigs(group)); err != nil {
+		if err := c.Subscribe(ctx, group, c.spec.Name); err != nil {
 			return created, err
 		}
 	}
 	return created, nil
-}
-
-// deduplication returns the configs of the topic for Deduplicate, Window and Unique.
-func (s *Spec) deduplication() map[string]string {
-	configs := map[string]string{}
-	if s.Unique {
-		configs[ConfigDeduplication], configs[ConfigUntil] = DeduplicateID, untilDone
-	}
-	if s.Deduplicate != "" {
-		configs[ConfigDeduplication] = s.Deduplicate
-	}
-	if s.Window > 0 {
-		configs[ConfigWindow] = strconv.FormatInt(s.Window.Milliseconds(), 10)
-	}
-	return configs
 }
 
 // createTopic creates a topic. If it exists already and mayExist is true, createTopic changes
@@ -298,11 +281,14 @@ func (c *creation) createTopic(ctx context.Context, name, policy string, mayExis
 	t.Topic, t.NumPartitions, t.ReplicationFactor = name, -1, -1
 	if c.spec.Partitions > 0 {
 		t.NumPartitions = c.spec.Partitions
+	} else if queueing.IsFifo(name) {
+		t.NumPartitions = 1
 	}
 	if c.spec.Replicas > 0 {
 		t.ReplicationFactor = c.spec.Replicas
 	}
-	configs := map[string]string{ConfigCleanupPolicy: policy}
+	configs, _ := queueing.ImpliedConfigs(name)
+	configs[ConfigCleanupPolicy] = policy
 	if expires(policy) {
 		configs[ConfigRetention] = strconv.FormatInt(c.spec.TTL.Milliseconds(), 10)
 	}
@@ -345,12 +331,7 @@ func (c *creation) undo(ctx context.Context, err error) error {
 		return &PartialError{err}
 	}
 	groups, failed := c.shareGroups(ctx)
-	for _, topic := range c.made {
-		if failed == nil {
-			failed = c.deleteQueue(ctx, topic, groups)
-		}
-	}
-	if failed != nil {
+	if failed != nil || c.deleteQueues(ctx, groups, c.made...) != nil {
 		return &PartialError{err}
 	}
 	return fmt.Errorf("nothing is created: %w", err)

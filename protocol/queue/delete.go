@@ -1,7 +1,9 @@
 package queue
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 )
 
 // Deleted is the result of Delete.
@@ -26,68 +29,63 @@ type Deleted struct {
 // stays in any case if the brokers enforce ACLs and the user who named it may not both read and
 // delete it.
 //
-// Nothing is deleted while one of the groups has members (NON_EMPTY_GROUP). After any other error,
-// Deleted lists the queues that were deleted before it.
+// Nothing is deleted while one of the groups has members (NON_EMPTY_GROUP), or if the client lacks a
+// right. After a *PartialError the queues are gone, and only empty groups are left.
 func (q *Queues) Delete(ctx context.Context, queue string, letters bool) (Deleted, error) {
-	var done Deleted
-	if _, err := q.queue(ctx, queue); err != nil {
-		return done, err
-	}
 	groups, err := q.groupsToDelete(ctx, queue)
 	if err != nil {
-		return done, err
+		return Deleted{}, err
 	}
-	foreign, err := q.foreignDeadLetters(ctx, groups.of(queue))
+	plan, err := q.planDeletion(ctx, queue, letters, groups)
 	if err != nil {
-		return done, err
+		return Deleted{}, err
 	}
-	topics, err := q.ownDeadLetters(ctx, queue, groups, foreign)
-	if err != nil && letters {
-		return done, err
+	var own []string
+	for _, name := range plan.Queues {
+		own = append(own, groups.only(name)...)
 	}
-	queues := []string{queue}
-	if letters {
-		queues = append(queues, topics...)
+	if err := q.needIdle(ctx, own); err != nil {
+		return Deleted{}, err
 	}
-	if err := q.idle(ctx, queues, groups); err != nil {
-		return done, err
+	err = q.deleteQueues(ctx, groups, plan.Queues...)
+	if _, partial := errors.AsType[*PartialError](err); err != nil && !partial {
+		return Deleted{}, err
 	}
-	// The groups go before the topic. If a member has joined one meanwhile, that fails, and the
-	// messages stay.
-	for _, name := range queues {
-		if err := q.deleteQueue(ctx, name, groups); err != nil {
-			return done, err
-		}
-		done.Queues = append(done.Queues, name)
-	}
-	done.Kept = foreign
-	if letters {
-		return done, nil
-	}
-	err = q.deleteEmpty(ctx, queue, topics, groups, &done)
-	return done, err
+	return plan, err
 }
 
-// deleteEmpty deletes the dead-letter topic that was created with the queue, if it is empty and has
-// no readers.
-func (q *Queues) deleteEmpty(ctx context.Context, queue string, topics []string, groups shareGroups, done *Deleted) error {
+// planDeletion decides which dead-letter topics go with a queue.
+func (q *Queues) planDeletion(ctx context.Context, queue string, letters bool, groups shareGroups) (Deleted, error) {
+	foreign, err := q.foreignDeadLetters(ctx, groups.of(queue))
+	if err != nil {
+		return Deleted{}, err
+	}
+	topics, err := q.ownDeadLetters(ctx, queue, groups, foreign)
+	if _, shared := errors.AsType[*SharedLettersError](err); err != nil && (letters || !shared) {
+		return Deleted{}, err
+	}
+	plan := Deleted{Queues: []string{queue}, Kept: foreign}
 	for _, topic := range topics {
-		partitions, err := q.Stored(ctx, topic)
+		err := q.needRight(ctx, kmsg.ACLOperationDelete, topic)
+		var partitions []Stored
+		if err == nil && !letters {
+			partitions, err = q.Stored(ctx, topic)
+		}
 		_, isGone := errors.AsType[*NotFoundError](err)
 		switch {
-		case isGone: // it was deleted before
-		case err != nil && !Temporary(err):
-			return err
+		case isGone:
+		case err != nil && letters:
+			return Deleted{}, err
 		case err != nil, messages(partitions) > 0: // without a leader it may have some
-			done.Kept = append(done.Kept, topic)
-		case topic == queue+DeadLetterSuffix && q.idle(ctx, []string{topic}, groups) == nil:
-			if err := q.deleteQueue(ctx, topic, groups); err != nil {
-				return err
-			}
-			done.Queues = append(done.Queues, topic)
+			plan.Kept = append(plan.Kept, topic)
+		case letters, topic == queue+DeadLetterSuffix && q.needIdle(ctx, groups.only(topic)) == nil:
+			plan.Queues = append(plan.Queues, topic)
 		}
 	}
-	return nil
+	if len(plan.Queues) > 1 { // the brokers would delete the others
+		return plan, q.needRight(ctx, kmsg.ACLOperationDelete, queue)
+	}
+	return plan, nil
 }
 
 // SharedLettersError means that the dead letters of a queue cannot be deleted with it, because
@@ -115,67 +113,23 @@ func (q *Queues) ownDeadLetters(ctx context.Context, queue string, groups shareG
 	return found, nil
 }
 
-// idle fails if a group that would be deleted with these queues has members. This check comes
-// first, because brokers delete groups one by one. After a failure, some groups would be gone
-// already, and with them the list of their finished messages.
-func (q *Queues) idle(ctx context.Context, queues []string, groups shareGroups) error {
-	req := kmsg.NewPtrShareGroupDescribeRequest()
-	for _, queue := range queues {
-		req.GroupIDs = append(req.GroupIDs, groups.only(queue)...)
-	}
-	if len(req.GroupIDs) == 0 { // an empty list would ask for all groups
-		return nil
-	}
-	var resp *kmsg.ShareGroupDescribeResponse
-	err := q.askCoordinators(ctx, req.GroupIDs, func() (err error) {
-		resp, err = request[*kmsg.ShareGroupDescribeResponse](ctx, q.client, req)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("describe the groups: %w", err)
-	}
-	slices.SortFunc(resp.Groups, func(a, b kmsg.ShareGroupDescribeResponseGroup) int {
-		return slices.Index(req.GroupIDs, a.GroupID) - slices.Index(req.GroupIDs, b.GroupID)
-	})
-	for _, group := range resp.Groups {
-		err := kafkaerr.FromCode(group.ErrorCode, group.ErrorMessage)
-		if len(group.Members) > 0 {
-			err = kerr.NonEmptyGroup
-		}
-		if err != nil {
-			return fmt.Errorf("nothing deleted: group %s: %w", group.GroupID, err)
-		}
-	}
-	return nil
-}
-
 // Drop deletes a queue with its messages, also while others receive from it: they get a
 // *NotFoundError. Groups that read nothing else are deleted too, except groups with members. Dead
 // letters stay.
 func (q *Queues) Drop(ctx context.Context, queue string) error {
-	if _, err := q.queue(ctx, queue); err != nil {
-		return err
-	}
 	groups, err := q.groupsToDelete(ctx, queue)
 	if err != nil {
 		return err
 	}
-	// The topic goes first. Otherwise a member that receives would subscribe the group again.
-	if err := q.deleteTopic(ctx, queue); err != nil {
-		return err
-	}
-	if err := q.deleteGroups(ctx, queue, groups.only(queue)); err != nil && !errors.Is(err, kerr.NonEmptyGroup) {
-		return err
-	}
-	if err := q.forgetFilters(ctx, queue, groups.of(queue)); err != nil {
-		return err
-	}
-	return q.forgetConfigs(ctx, groups.only(queue))
+	return q.deleteQueues(ctx, groups, queue)
 }
 
 // groupsToDelete returns all share groups, but without the subscriptions of the queue that is to be
 // deleted. So the queue's group counts as one that reads nothing else.
 func (q *Queues) groupsToDelete(ctx context.Context, queue string) (shareGroups, error) {
+	if _, err := q.queue(ctx, queue); err != nil {
+		return nil, err
+	}
 	groups, err := q.shareGroups(ctx)
 	if err != nil {
 		return nil, err
@@ -187,31 +141,35 @@ func (q *Queues) groupsToDelete(ctx context.Context, queue string) (shareGroups,
 	return groups, err
 }
 
-func (q *Queues) deleteQueue(ctx context.Context, queue string, groups shareGroups) error {
-	own := groups.only(queue)
-	steps := []func() error{
-		func() error { return q.deleteGroups(ctx, queue, own) },
-		func() error { return q.deleteTopic(ctx, queue) },
-	}
-	for _, group := range own {
-		// The deletion of a group waits for the leaders of its partitions, as long as the topic exists.
-		if leaderless(map[string]States{group: {queue: groups[group][queue]}}) {
-			slices.Reverse(steps)
-			break
-		}
-	}
-	for _, step := range steps {
-		if err := step(); err != nil {
+// deleteQueues deletes topics with the configs of their groups in one request, and then the groups.
+// A group that went first would lose its progress, and get the finished messages again.
+func (q *Queues) deleteQueues(ctx context.Context, groups shareGroups, queues ...string) error {
+	named := map[string]queueing.DeletedGroups{}
+	for _, queue := range queues {
+		g := queueing.DeletedGroups{Own: groups.only(queue)}
+		others, err := q.topicConfigsOf(ctx, queue, groups.of(queue))
+		if err != nil {
 			return err
 		}
+		for _, other := range others {
+			if !slices.Contains(g.Own, other.name) {
+				g.Others = append(g.Others, other.name)
+			}
+		}
+		named[queue] = g
 	}
-	if err := q.forgetFilters(ctx, queue, groups.of(queue)); err != nil {
+	if err := q.deleteTopics(ctx, named); err != nil {
 		return err
 	}
-	return q.forgetConfigs(ctx, own)
+	for _, queue := range queues {
+		if err := cmp.Or(q.deleteGroups(ctx, queue, named[queue].Own), q.forget(ctx, queue, named[queue])); err != nil {
+			return &PartialError{err}
+		}
+	}
+	return nil
 }
 
-// deleteGroups deletes the groups that exist. A retry finds some of them gone.
+// deleteGroups deletes the groups that exist and have no members.
 func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string) error {
 	if len(groups) == 0 {
 		return nil
@@ -222,7 +180,8 @@ func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string
 			return fmt.Errorf("delete the groups of queue %s: %w", queue, err)
 		}
 		for _, answer := range resp.Groups {
-			if err := kafkaerr.FromCode(answer.ErrorCode, nil); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			err := kafkaerr.FromCode(answer.ErrorCode, nil)
+			if err != nil && !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.NonEmptyGroup) {
 				return fmt.Errorf("delete group %s of queue %s: %w", answer.Group, queue, err)
 			}
 		}
@@ -230,46 +189,49 @@ func (q *Queues) deleteGroups(ctx context.Context, queue string, groups []string
 	})
 }
 
-func (q *Queues) deleteTopic(ctx context.Context, queue string) error {
+func (q *Queues) deleteTopics(ctx context.Context, queues map[string]queueing.DeletedGroups) error {
 	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.TimeoutMillis = int32(q.timeout().Milliseconds())
-	req.TopicNames = []string{queue}
-	t := kmsg.NewDeleteTopicsRequestTopic()
-	t.Topic = &queue
-	req.Topics = append(req.Topics, t)
+	req.TimeoutMillis, req.TopicNames = int32(q.timeout().Milliseconds()), slices.Sorted(maps.Keys(queues))
+	for _, name := range req.TopicNames {
+		t := kmsg.NewDeleteTopicsRequestTopic()
+		t.Topic = &name
+		groups, _ := json.Marshal(queues[name]) // strings cannot fail
+		t.UnknownTags.Set(tagged.Groups, groups)
+		req.Topics = append(req.Topics, t)
+	}
+	names := strings.Join(req.TopicNames, " and ")
 	resp, err := request[*kmsg.DeleteTopicsResponse](ctx, q.client, req)
-	if err == nil && len(resp.Topics) == 1 {
-		err = kafkaerr.FromCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+	for i := 0; err == nil && i < len(resp.Topics); i++ {
+		err = kafkaerr.FromCode(resp.Topics[i].ErrorCode, resp.Topics[i].ErrorMessage)
 	}
 	if err != nil {
-		return fmt.Errorf("delete queue %s: %w", queue, err)
+		return fmt.Errorf("delete queue %s: %w", names, err)
 	}
 	return nil
 }
 
-// forgetConfigs removes the configs of deleted groups, which outlive them. A new queue of the same
-// name must not inherit them.
-func (q *Queues) forgetConfigs(ctx context.Context, groups []string) error {
-	// Brokers list these configs only if they are set. A broker refuses to remove an unknown one.
-	optional, err := q.someGroupConfigs(ctx, groups, func(name string) (string, bool) {
-		prefixes := []string{
-			ConfigFilter, keylimit.ConfigFair, keylimit.ConfigInFlight, keylimit.ConfigRate, keylimit.ConfigPaused,
-		}
-		return name, slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-	})
+// forget removes the configs of a deleted queue's groups, if the brokers ignore tagged.Groups. A new
+// queue of the same name must not inherit them.
+func (q *Queues) forget(ctx context.Context, queue string, groups queueing.DeletedGroups) error {
+	if removed, err := hasLevel(ctx, queueing.MarksLevel, q.client); removed || err != nil {
+		return err
+	}
+	all, err := q.topicConfigsOf(ctx, queue, groups.Others)
 	if err != nil {
 		return err
 	}
-	for _, group := range groups {
-		forgotten := map[string]string{
-			ConfigOffsetReset: "", ConfigVisibility: "", ConfigMaxDeliveries: "", ConfigMaxInFlight: "", ConfigOrdering: "", ConfigDeadLetters: "",
-		}
-		for name := range optional[group] {
-			forgotten[name] = ""
-		}
-		if err := q.setGroupConfigs(ctx, group, forgotten, false); err != nil {
+	for _, group := range groups.Own {
+		v, err := q.groupValues(ctx, group)
+		if err != nil {
 			return err
 		}
+		set := map[string]string{}
+		for name := range v.all {
+			if v.isSet(name) {
+				set[name] = ""
+			}
+		}
+		all = append(all, ofGroup(group, set))
 	}
-	return nil
+	return q.alter(ctx, false, withConfigs(all)...)
 }

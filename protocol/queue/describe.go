@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/tagged"
 	"balsa/internal/timers"
 	"balsa/protocol"
 )
@@ -30,7 +32,13 @@ type State struct {
 	Paused   bool  // the group gets no records of the topic
 	Err      error // why the partition's leader did not answer
 
-	deadLetters string // the group's dead-letter topic, if the broker tells it
+	deadLetters letterRoute // of the group
+}
+
+// letterRoute says where the dead letters of a group are, as far as the broker tells it.
+type letterRoute struct {
+	topic   string
+	targets []string // the queues behind a dead-letter exchange
 }
 
 // Done says whether the record at an offset is done. Without Decided it knows only those before Start.
@@ -120,10 +128,9 @@ func (q *Queues) describe(ctx context.Context, decided bool, groups []string) (m
 			return nil, fmt.Errorf("describe share group %s: %w", group.GroupID, err)
 		}
 		described[group.GroupID] = states(group.Topics)
-		group.UnknownTags.Each(func(tag uint32, value []byte) {
-			if tag == protocol.TagDeadLetterTopic {
-				described[group.GroupID].setDeadLetters(string(value))
-			}
+		described[group.GroupID].setDeadLetters(letterRoute{
+			string(protocol.BytesTag(&group.UnknownTags, tagged.DeadLetterTopic)),
+			strings.Fields(string(protocol.BytesTag(&group.UnknownTags, tagged.ExchangeTargets))),
 		})
 	}
 	return described, nil
@@ -148,24 +155,23 @@ func states(topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) States {
 	return result
 }
 
-// setDeadLetters notes the group's dead-letter topic in each state.
-func (s States) setDeadLetters(topic string) {
+// setDeadLetters notes the group's route in each state.
+func (s States) setDeadLetters(route letterRoute) {
 	for _, partitions := range s {
 		for partition, state := range partitions {
-			state.deadLetters = topic
+			state.deadLetters = route
 			partitions[partition] = state
 		}
 	}
 }
 
-// deadLetters returns the group's dead-letter topic, or "" if the broker does not tell one.
-func (s States) deadLetters() string {
+func (s States) deadLetters() letterRoute {
 	for _, partitions := range s {
 		for _, state := range partitions {
 			return state.deadLetters
 		}
 	}
-	return ""
+	return letterRoute{}
 }
 
 // filtered says whether the group has a filter for a topic.

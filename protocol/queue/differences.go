@@ -44,11 +44,8 @@ func (q *Queues) Differences(ctx context.Context, spec Spec) ([]Difference, erro
 	if err != nil {
 		return nil, err
 	}
-	if len(spec.Groups) == 0 {
-		spec.Groups = []string{spec.Name}
-	}
-	c := &creation{Queues: q, spec: spec}
-	if err := c.chooseDeadLetters(ctx); err != nil {
+	c, err := q.newCreation(ctx, spec)
+	if err != nil {
 		return nil, err
 	}
 	ofTopic, err := c.topicDifferences(ctx, t)

@@ -51,21 +51,16 @@ func (q *Queues) someGroupConfigs(ctx context.Context, groups []string, choose f
 	return found, nil
 }
 
-// forgetFilters makes the groups of a deleted topic forget their filters and pauses for it. A new topic
-// with its name must not inherit them.
-func (q *Queues) forgetFilters(ctx context.Context, topic string, groups []string) error {
+// topicConfigsOf returns the alterations that remove the filters and pauses of groups for a topic.
+func (q *Queues) topicConfigsOf(ctx context.Context, topic string, groups []string) (all []alteration, _ error) {
 	found, err := q.someGroupConfigs(ctx, groups, func(name string) (string, bool) {
 		return name, name == ConfigFilter+topic || name == keylimit.PausedPrefix+topic
 	})
-	if err != nil {
-		return err
-	}
 	for _, group := range groups {
 		for name := range found[group] {
-			if err := q.setGroupConfigs(ctx, group, map[string]string{name: ""}, false); err != nil {
-				return err
-			}
+			found[group][name] = ""
 		}
+		all = append(all, ofGroup(group, found[group]))
 	}
-	return nil
+	return withConfigs(all), err
 }

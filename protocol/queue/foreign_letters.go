@@ -34,12 +34,3 @@ func (q *Queues) foreignDeadLetters(ctx context.Context, groups []string) (topic
 	slices.Sort(topics)
 	return slices.Compact(topics), err
 }
-
-// foreignTopicsOf is foreignDeadLetters for the groups of a queue.
-func (q *Queues) foreignTopicsOf(ctx context.Context, queue string) ([]string, error) {
-	groups, err := q.shareGroups(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return q.foreignDeadLetters(ctx, groups.of(queue))
-}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -137,7 +136,7 @@ func (q *Queues) allDeadLetterTopics(ctx context.Context, groups shareGroups) (m
 		return nil, err
 	}
 	for group, states := range groups {
-		if topic := states.deadLetters(); topic != "" && topics[group] == "" {
+		if topic := states.deadLetters().topic; topic != "" && topics[group] == "" {
 			topics[group] = topic
 		}
 	}
@@ -169,21 +168,3 @@ func (e *ConfigError) Error() string {
 
 // Unwrap returns the brokers' error.
 func (e *ConfigError) Unwrap() error { return e.Err }
-
-// setGroupConfigs sets configs of a group; an empty value returns one to its default.
-func (q *Queues) setGroupConfigs(ctx context.Context, group string, configs map[string]string, validateOnly bool) error {
-	err := q.alterConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, group, configs, validateOnly)
-	if refused, ok := errors.AsType[*refusedConfig](err); ok {
-		e := &ConfigError{Group: group, Err: refused.error}
-		for _, name := range slices.Sorted(maps.Keys(configs)) {
-			if e.Config == "" && strings.Contains(err.Error(), name) {
-				e.Config = name
-			}
-		}
-		return e
-	}
-	if err != nil {
-		return fmt.Errorf("set configs of group %s: %w", group, err)
-	}
-	return nil
-}

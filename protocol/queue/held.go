@@ -110,7 +110,7 @@ func reportIn(tags *kmsg.Tags) (report keylimit.Report) {
 // addReport adds the report of a partition. where names it for the messages without a key, which each
 // partition may have.
 func (s *Stats) addReport(r *keylimit.Report, where string, now time.Time) {
-	s.High, s.Low = s.High+r.High, s.Low+r.Low
+	s.High, s.Low, s.Full = s.High+r.High, s.Low+r.Low, cmp.Or(s.Full, r.Overflow)
 	if r.Misplaced != nil {
 		s.Misplaced = cmp.Or(s.Misplaced, &protocol.Misplaced{})
 		(*keylimit.Misplaced)(s.Misplaced).Add(*r.Misplaced)

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/rules/queueing"
 )
 
 // letterCounts counts the dead letters of queues, for one call of Stats.
@@ -17,13 +20,30 @@ type letterCounts struct {
 	read    map[string]map[string]int64 // by topic and queue; nil for a topic that cannot be read
 }
 
-// newLetterCounts takes the dead-letter topic of each group.
-func newLetterCounts(q *Queues, groups map[string]States, topics map[string]string) *letterCounts {
-	c := &letterCounts{queues: q, groups: groups, senders: map[string][]string{}, totals: map[string]int64{}, read: map[string]map[string]int64{}}
-	for group, topic := range topics {
-		c.senders[topic] = append(c.senders[topic], group)
+func newLetterCounts(q *Queues, topo topology) *letterCounts {
+	c := &letterCounts{
+		queues: q, groups: topo.groups, senders: map[string][]string{},
+		totals: map[string]int64{}, read: map[string]map[string]int64{},
+	}
+	for group := range topo.groups {
+		for _, topic := range topo.letterTopics(group) {
+			c.senders[topic] = append(c.senders[topic], group)
+		}
 	}
 	return c
+}
+
+// sum returns the number of a queue's dead letters in some topics, and the topic with most of them.
+func (c *letterCounts) sum(ctx context.Context, queue string, topics []string) (fullest string, total int64) {
+	most := int64(math.MinInt64)
+	for _, topic := range topics {
+		n := c.of(ctx, queue, topic)
+		total = queueing.AddLag(total, n)
+		if n > most {
+			fullest, most = topic, n
+		}
+	}
+	return fullest, total
 }
 
 const (

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/routing"
+	"balsa/server/share"
 )
 
 // letterHeaders begins the names of the headers of a dead letter.
@@ -97,6 +100,9 @@ func (l *DeadLetter) message(ranks bool) *kgo.Record {
 			record.Headers = append(record.Headers, header)
 		}
 	}
+	if _, routed := headerOf(l.Record.Headers, queueing.ExchangeHeader); routed {
+		routing.Revive(record)
+	}
 	return record
 }
 
@@ -130,7 +136,7 @@ type Letters struct {
 // DeadLetters returns the dead letters of a queue that a filter accepts. The error is a
 // *NoDeadLettersError if the queue has no dead-letter topic.
 func (q *Queues) DeadLetters(ctx context.Context, queue string, filter LetterFilter) (Letters, error) {
-	topics, err := q.letterTopics(ctx, queue)
+	topics, _, err := q.letterTopics(ctx, queue)
 	if err != nil {
 		return Letters{}, err
 	}
@@ -157,30 +163,35 @@ func (q *Queues) DeadLetters(ctx context.Context, queue string, filter LetterFil
 }
 
 // letterTopics returns the dead-letter topics of a queue.
-func (q *Queues) letterTopics(ctx context.Context, queue string) ([]string, error) {
+func (q *Queues) letterTopics(ctx context.Context, queue string) (_ []string, topo topology, err error) {
 	if _, err := q.topic(ctx, queue); err != nil {
-		return nil, err
+		return nil, topo, err
 	}
-	groups, err := q.shareGroups(ctx)
-	if err != nil {
-		return nil, err
+	if topo, err = q.topology(ctx); err != nil {
+		return nil, topo, err
 	}
-	topics, err := q.allDeadLetterTopics(ctx, groups)
-	if err != nil {
-		return nil, err
+	if own := topo.letterTopics(topo.groups.of(queue)...); len(own) > 0 {
+		return own, topo, nil
 	}
-	if own := distinct(topics, groups.of(queue)); len(own) > 0 {
-		return own, nil
+	all := topo.letterTopics(slices.Collect(maps.Keys(topo.groups))...)
+	if slices.Contains(all, queue) || q.beginsWithLetter(ctx, queue) {
+		return []string{queue}, topo, nil // it is a dead-letter topic itself
 	}
-	for _, topic := range topics {
-		if topic == queue { // it is a dead-letter topic itself
-			return []string{queue}, nil
-		}
+	if err := q.groupsVisible(ctx, topo.groups.of(queue)); err != nil {
+		return nil, topo, err
 	}
-	if err := q.groupsVisible(ctx, groups.of(queue)); err != nil {
-		return nil, err
+	return nil, topo, &NoDeadLettersError{queue}
+}
+
+// beginsWithLetter says whether the oldest message of a queue has failed in another, which may no
+// longer send its dead letters here. An expired one does not count: delay queues pass messages on so.
+func (q *Queues) beginsWithLetter(ctx context.Context, queue string) bool {
+	records, _ := q.Peek(ctx, queue, queue, 1)
+	if len(records) == 0 {
+		return false
 	}
-	return nil, &NoDeadLettersError{queue}
+	l := ParseDeadLetter(records[0])
+	return l.Topic != "" && l.Reason != share.Expired.String()
 }
 
 // groupsVisible returns an error if the client may not see the configs of one of these groups, which

@@ -53,8 +53,8 @@ func (q *Queues) Limits(ctx context.Context, queue, group string) ([]Limit, erro
 	return all, nil
 }
 
-// SetLimit changes a limit while workers run. An empty Group means all groups of the queue, one after
-// the other. An empty PerKey or Rate stays as it is. Errors: those of Limits, and *ConfigError.
+// SetLimit changes a limit while workers run. An empty Group means all groups of the queue, or none
+// if one is refused. An empty PerKey or Rate stays as it is. Errors: those of Limits, and *ConfigError.
 func (q *Queues) SetLimit(ctx context.Context, queue string, l Limit) error {
 	if l.PerKey == "" && l.Rate == "" {
 		return errors.New("a limit needs a number of messages in flight, or a rate")
@@ -84,12 +84,11 @@ func (q *Queues) configureGroups(ctx context.Context, queue, group string, confi
 	if err != nil {
 		return err
 	}
+	var all []alteration
 	for _, group := range groups {
-		if err := q.setGroupConfigs(ctx, group, configs, false); err != nil {
-			return err
-		}
+		all = append(all, ofGroup(group, configs))
 	}
-	return nil
+	return q.alterTogether(ctx, all...)
 }
 
 // groupsOf returns group if it reads a queue. If group is empty, it returns all groups of the queue

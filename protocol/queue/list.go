@@ -63,7 +63,7 @@ func (q *Queues) List(ctx context.Context) ([]Info, error) {
 		readers := topo.groups.of(t.name)
 		queues = append(queues, Info{
 			Name: t.name, Partitions: len(t.partitions), Replicas: t.replicas(), Groups: readers,
-			DeadLetters: distinct(topo.deadLetters, readers), Subscriptions: topo.subscribed[t.name],
+			DeadLetters: topo.letterTopics(readers...), Subscriptions: topo.subscribed[t.name],
 			Paused: topo.groups.pausedIn(t.name),
 		})
 	}
@@ -75,6 +75,17 @@ type topology struct {
 	groups      shareGroups
 	deadLetters map[string]string   // topics, by group
 	subscribed  map[string][]string // topics, by queue
+}
+
+// letterTopics returns the topics that hold the dead letters of groups, also behind exchanges. They are
+// sorted.
+func (t topology) letterTopics(groups ...string) []string {
+	topics := distinct(t.deadLetters, groups)
+	for _, group := range groups {
+		topics = append(topics, t.groups[group].deadLetters().targets...)
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }
 
 func (q *Queues) topology(ctx context.Context) (t topology, err error) {

@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/human"
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/queueing"
 )
 
 // option is a config of a queue under the name that people know from `balsa queue create`.
@@ -46,6 +47,10 @@ func topicOptions() []option {
 		{"deduplicate", ConfigDeduplication, optional(showName), "Store a repeated id or content only once"},
 		{"window", ConfigWindow, duration("300000"), "How long deduplicate recognises duplicates"},
 		{"unique", ConfigUntil, toggle(untilDone), "An id is taken until its message is done"},
+		{"max-messages", queueing.ConfigMaxMessages, limit(), "Messages that can wait in a partition"},
+		{"max-bytes", queueing.ConfigMaxBytes, limit(), "Bytes of their values"},
+		{"overflow", queueing.ConfigOverflow, optional(showOverflow), "drop-head, reject-publish, reject-publish-dlx"},
+		{"max-priority", queueing.ConfigMaxPriority, optional(showMaxPriority), "Highest numeric priority"},
 	}
 }
 
@@ -120,6 +125,25 @@ func number() spelling {
 		return strconv.FormatInt(n, 10), err
 	}}
 }
+
+// limit is the spelling of a number that is unlimited by default.
+func limit() spelling {
+	show := func(value string) string {
+		if value == "" || strings.HasPrefix(value, "-") {
+			return unlimited
+		}
+		return value
+	}
+	return spelling{show, func(text string) (string, error) {
+		if strings.EqualFold(text, unlimited) || strings.EqualFold(text, none) {
+			return "", nil
+		}
+		return number().parse(text)
+	}}
+}
+
+func showOverflow(value string) string    { return cmp.Or(value, queueing.DropHead) }
+func showMaxPriority(value string) string { return cmp.Or(strings.TrimLeft(value, "0"), none) }
 
 // toggle is the spelling of a config that is either on, with this value, or at its default.
 func toggle(on string) spelling {

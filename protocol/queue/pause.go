@@ -2,7 +2,6 @@ package queue
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -38,7 +37,7 @@ type PauseResult struct {
 // Resume ends the pause. A group with another name than the queue goes on with its other topics.
 //
 // Pause returns when the leaders of all partitions have stopped, or sets Unconfirmed. If one group
-// fails, it still pauses the others. Errors: those of SetLimit.
+// is refused, none is paused. Errors: those of SetLimit.
 func (q *Queues) Pause(ctx context.Context, queue, group string) (PauseResult, error) {
 	return q.setPaused(ctx, queue, group, true)
 }
@@ -59,7 +58,8 @@ func (q *Queues) setPaused(ctx context.Context, queue, named string, paused bool
 	if err != nil {
 		return result, err
 	}
-	own, failed := shareGroups(before).only(queue), error(nil)
+	own := shareGroups(before).only(queue)
+	var all []alteration
 	for _, group := range groups {
 		whole := group == queue || slices.Contains(own, group) // it serves no other queue
 		configs := map[string]string{keylimit.PausedPrefix + queue: ""}
@@ -71,11 +71,13 @@ func (q *Queues) setPaused(ctx context.Context, queue, named string, paused bool
 		case whole || named != "":
 			configs[keylimit.ConfigPaused] = ""
 		}
-		if err := q.setGroupConfigs(ctx, group, configs, false); err != nil {
-			failed = errors.Join(failed, err)
-			continue
-		}
-		if _, removed := configs[keylimit.ConfigPaused]; !paused && !removed && q.pausedWhole(ctx, group) {
+		all = append(all, ofGroup(group, configs))
+	}
+	if err := q.alterTogether(ctx, all...); err != nil {
+		return result, err
+	}
+	for i, group := range groups {
+		if _, removed := all[i].configs[keylimit.ConfigPaused]; !paused && !removed && q.pausedWhole(ctx, group) {
 			result.Kept = append(result.Kept, group)
 			continue
 		}
@@ -84,7 +86,7 @@ func (q *Queues) setPaused(ctx context.Context, queue, named string, paused bool
 		}
 	}
 	result.Unconfirmed = !q.awaitPause(ctx, queue, result.Groups, paused)
-	return result, failed
+	return result, nil
 }
 
 // pausedWhole says whether a group is paused in all topics.

@@ -1,9 +1,12 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -70,13 +73,22 @@ func (q *Queues) Purge(ctx context.Context, queue string) ([]Stored, error) {
 		}
 		ends[p.Topic][p.Partition] = p.End
 	}
-	for topic, offsets := range ends {
-		if topic == "" {
-			err = q.deleteRecords(ctx, queue, offsets)
-		} else {
-			err = q.startAt(ctx, queue, topic, offsets)
+	own := ends[""]
+	delete(ends, "")
+	subscribed := slices.Sorted(maps.Keys(ends))
+	if len(subscribed) > 0 && own != nil {
+		err = q.needRight(ctx, kmsg.ACLOperationDelete, queue)
+	}
+	if err = cmp.Or(err, q.needRight(ctx, kmsg.ACLOperationRead, subscribed...)); err != nil {
+		return nil, err
+	}
+	for _, topic := range subscribed { // first, because the group's members and rights can refuse it
+		if err := q.startAt(ctx, queue, topic, ends[topic]); err != nil {
+			return nil, err
 		}
-		if err != nil {
+	}
+	if own != nil {
+		if err := q.deleteRecords(ctx, queue, own); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 )
 
@@ -63,7 +64,7 @@ func (q *Queues) Extend(ctx context.Context, visibility time.Duration, receipts 
 }
 
 // Release makes messages available again after a delay. If this was the last delivery
-// that the queue allows, they become dead letters.
+// that the queue allows, they become dead letters. Their receipts are invalid afterwards.
 func (q *Queues) Release(ctx context.Context, delay time.Duration, receipts ...Receipt) map[Receipt]error {
 	return q.Settle(ctx, Release, delay, receipts...)
 }
@@ -188,6 +189,9 @@ func (q *Queues) ackTogether(ctx context.Context, key ackKey, calls []*ackCall) 
 // notHeldError replaces the broker's INVALID_RECORD_STATE by an error that speaks of the visibility
 // timeout. Other errors stay.
 func notHeldError(err error) error {
+	if queueing.IsSpent(err) {
+		return &kafkaerr.Error{Err: ErrNotHeld, Text: "the message " + queueing.SpentReason}
+	}
 	if errors.Is(err, kerr.InvalidRecordState) {
 		return ErrNotHeld
 	}

@@ -46,7 +46,8 @@ func DeliverAt(t time.Time) kgo.RecordHeader {
 // Partitioner distributes messages without a key over all partitions round-robin, so that workers
 // get them from several leaders. Those with the same key go to the same partition, and without a
 // key those with the same DeduplicationID. It is for programs that send with a *kgo.Client of their
-// own, which makes larger batches than Send.
+// own, which makes larger batches than Send. Unlike Send it does not know the queue: with limits or
+// deduplication by content, give each message a key.
 func Partitioner() kgo.Partitioner {
 	return partitioner{kgo.UniformBytesPartitioner(1, false, true, nil)}
 }

@@ -29,14 +29,15 @@ const (
 
 // RedriveOptions are those of Redrive. All fields may be zero.
 type RedriveOptions struct {
-	Filter   LetterFilter
-	To       string  // the queue that gets the messages; empty: the one where they were
-	Own      bool    // the queue is a dead-letter topic: its own messages are moved, even if it has dead letters
-	Limit    int     // how many dead letters to move; 0: all
-	Rate     float64 // a second; 0: without limit
-	Progress func(moved int, total int64)
-	Edit     func(*kgo.Record) // changes each message before it is sent; nil: they stay as they were
-	Discard  bool              // sends nothing: the dead letters are only deleted
+	Filter    LetterFilter
+	To        string  // the queue that gets the messages; empty: the one where they were
+	Own       bool    // the queue is a dead-letter topic: its own messages are moved, even if it has dead letters
+	Limit     int     // how many dead letters to move; 0: all
+	Rate      float64 // a second; 0: without limit
+	Progress  func(moved int, total int64)
+	Edit      func(*kgo.Record) // changes each message before it is sent; nil: they stay as they were
+	Discard   bool              // sends nothing: the dead letters are only deleted
+	AllGroups bool              // every group of the queue gets the messages, not only the one that gave them up
 }
 
 // Redriven is the result of a redrive.
@@ -55,6 +56,8 @@ type Redriven struct {
 	// Blocked, of Left, have the id of a message that is not done and cannot stand in for them: usually
 	// the message that died, which another group still holds. A later redrive moves them.
 	Blocked int `json:"blocked,omitempty"`
+	// Orphaned, of Left, are for a group that no longer reads the queue. They need AllGroups.
+	Orphaned int `json:"orphaned,omitempty"`
 }
 
 // Redrive moves dead letters back to their queue, or to another. Each is sent again as a new
@@ -62,23 +65,16 @@ type Redriven struct {
 // duplicate a message, but loses none. A queue with Spec.Deduplicate takes each dead letter once.
 // One with Spec.Unique takes none while a message with its id is not done: see Redriven.Duplicates.
 // Dead letters that arrive meanwhile are not moved, so a message that fails again does not loop.
+// A full queue ends the redrive, and the dead letters that do not fit stay.
 //
 // The end of ctx ends the redrive after the batch that is under way. The result is complete, also
 // after an error.
 func (q *Queues) Redrive(ctx context.Context, queue string, o RedriveOptions) (Redriven, error) {
 	r := redrive{
 		Queues: q, RedriveOptions: o, queue: queue, started: time.Now(), report: Redriven{Queue: queue},
-		targets: map[string]deduplicating{}, homes: letterHomes{queues: q},
+		targets: map[string]deduplicating{}, homes: letterHomes{queues: q}, reads: map[string]error{},
 	}
-	topics, err := []string{queue}, error(nil)
-	if !o.Own {
-		topics, err = q.letterTopics(ctx, queue)
-	}
-	if !o.Own && err == nil {
-		if r.foreign, err = q.foreignTopicsOf(ctx, queue); err != nil {
-			topics = nil
-		}
-	}
+	topics, err := r.findSources(ctx)
 	r.report.From = topics
 	for _, topic := range topics {
 		err = errors.Join(err, r.move(ctx, topic))
@@ -101,6 +97,7 @@ type redrive struct {
 	foreign []string // dead-letter topics whose groups must stay as they are
 	homes   letterHomes
 	targets map[string]deduplicating // by queue
+	reads   map[string]error         // the results of Reads, by queueing.Recipient
 }
 
 // finished returns how many dead letters have left their topic.
@@ -166,7 +163,7 @@ func (r *redrive) begin(ctx context.Context, name string) (topic, error) {
 		if foreign && r.Exists(ctx, name) == nil { // a new group would make that queue keep its messages
 			return t, &ForeignLettersError{name}
 		}
-		if err := r.subscribeDeadLetters(ctx, name); err != nil {
+		if err := r.subscribeDeadLetters(ctx, name, false); err != nil {
 			return t, err
 		}
 		if groups, err = r.Describe(ctx, name); err != nil {
@@ -195,6 +192,14 @@ func (r *redrive) choose(ctx context.Context, l *letters, messages []Message) (c
 		}
 		l.seen[place] = true
 		letter, err := r.homes.parse(ctx, message.Record)
+		if err == nil && r.Filter.matches(r.queue, &letter) {
+			err = r.checkRecipient(ctx, &letter)
+		}
+		if _, gone := errors.AsType[*GroupError](err); gone {
+			l.left = append(l.left, place)
+			r.report.Orphaned++
+			continue
+		}
 		if err != nil {
 			l.left, unknown = append(l.left, place), err
 			continue
@@ -270,7 +275,7 @@ func (r *redrive) send(ctx context.Context, l *letters, chosen []DeadLetter) err
 		o.first = fmt.Errorf("%d dead letters moved, but not acknowledged, so they may be moved again: %w",
 			len(errs), anyOf(errs))
 	}
-	l.member.Acknowledge(whole, Release, 0, o.failed)
+	l.member.Acknowledge(whole, Return, 0, o.failed)
 	l.left = append(l.left, o.blocked...)
 	r.report.Moved += len(o.moved)
 	r.report.Duplicates += len(o.duplicates)
@@ -298,7 +303,8 @@ func (r *redrive) sendTo(ctx context.Context, queue string, letters []*DeadLette
 	for i, letter := range letters {
 		records[i], renewed[i] = r.message(letter, d)
 	}
-	for i, result := range r.Send(ctx, queue, records...) {
+	round := &sendRound{Queues: r.Queues, queue: queue, leaveRefused: true}
+	for i, result := range round.sendAlone(ctx, records) {
 		switch place := letters[i].place(); {
 		case result.Err != nil:
 			o.failed = append(o.failed, place)

@@ -2,11 +2,12 @@ package queue
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/rules/queueing"
 )
 
 // deduplicates returns the deduplication of a queue. It asks once for each queue.
@@ -30,14 +31,15 @@ func (r *redrive) message(l *DeadLetter, d deduplicating) (record *kgo.Record, r
 	if record = l.message(d.ranks); r.Edit != nil {
 		r.Edit(record)
 	}
-	id, named := headerOf(record.Headers, deduplicationHeader)
-	if d.content && !named { // the id that the broker derives; as a header, it also chooses the partition
-		id = fmt.Appendf(nil, "%x", sha256.Sum256(record.Value))
-		record.Headers = append(record.Headers, DeduplicationID(string(id)))
+	if r.AllGroups {
+		isRecipient := func(h kgo.RecordHeader) bool { return h.Key == queueing.RecipientHeader }
+		record.Headers = slices.DeleteFunc(record.Headers, isRecipient)
 	}
+	id, named := headerOf(record.Headers, deduplicationHeader)
+	hasID := len(id) > 0 || d.content && !named
 	// A message that moves within its queue takes its own place, so it is no twin of itself.
 	within := l.Record.Topic == r.target(l)
-	if !d.ids || d.unique && len(id) > 0 && !within {
+	if !d.ids || d.unique && hasID && !within {
 		return record, false
 	}
 	old := l.Record

@@ -163,7 +163,8 @@ func (q *Queues) changeSchedule(ctx context.Context, queue, name, value string) 
 
 // alterSchedule sets the config of a schedule. An empty value removes it.
 func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) error {
-	err := q.alterConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, queue, map[string]string{schedule.ConfigPrefix + name: value}, false)
+	err := q.setGroupConfigs(ctx, queue, map[string]string{schedule.ConfigPrefix + name: value}, false)
+	err = errors.Unwrap(err) // without the words about the group
 	switch {
 	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "Unknown group config name"):
 		err = &kafkaerr.Error{

@@ -13,7 +13,8 @@ import (
 // Send sends messages to a queue, and returns when they are on the disks of a majority of the
 // replicas. It sets their partitions, offsets and timestamps. It returns one result for each
 // message, in the order of the messages. Send does not create the queue. IsDuplicate says
-// whether a queue that deduplicates has dropped a message.
+// whether a queue that deduplicates has dropped a message. A full queue takes the messages that fit.
+// A message whose delay the brokers would cut short gets a *LevelError.
 //
 // Concurrent calls share requests. While messages are on their way to a queue, the messages of
 // later calls gather. Then they leave together. A call that is alone waits for nobody.
@@ -33,10 +34,15 @@ func (q *Queues) Send(ctx context.Context, queue string, records ...*kgo.Record)
 func (q *Queues) SendBlocking(
 	ctx context.Context, queue string, blocked func() (wait bool), records ...*kgo.Record,
 ) kgo.ProduceResults {
+	return (&sendRound{Queues: q, queue: queue, blocked: blocked}).sendAlone(ctx, records)
+}
+
+// sendAlone runs the round for one call.
+func (r *sendRound) sendAlone(ctx context.Context, records []*kgo.Record) kgo.ProduceResults {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := newSendCall(queue, records)
-	(&sendRound{Queues: q, queue: queue, blocked: blocked}).run(ctx, c)
+	c := newSendCall(r.queue, records)
+	r.run(ctx, c)
 	return c.results(records)
 }
 
@@ -84,10 +90,10 @@ func (c *sendCall) ended() <-chan struct{} { return c.done }
 // belongs to the caller. If the caller's ctx ends, Send returns while the message may still be on
 // its way.
 type outgoing struct {
-	call         *sendCall
-	record       batch.Record
-	partitionKey []byte // see partitionKey
-	size         int    // see sizeOf
+	call   *sendCall
+	record batch.Record
+	id     []byte // its DeduplicationID
+	size   int    // see sizeOf
 
 	// The result.
 	partition int32
@@ -104,7 +110,8 @@ func newSendCall(queue string, records []*kgo.Record) *sendCall {
 		if r.Topic = queue; r.Timestamp.IsZero() {
 			r.Timestamp = time.Now()
 		}
-		m := outgoing{call: c, partitionKey: partitionKey(r), size: sizeOf(r)}
+		m := outgoing{call: c, size: sizeOf(r)}
+		m.id, _ = headerOf(r.Headers, deduplicationHeader)
 		m.record = batch.Record{Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
 		m.record.Headers = make([]batch.RecordHeader, len(r.Headers))
 		for j, h := range r.Headers {

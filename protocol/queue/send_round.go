@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/log/batch"
 	"balsa/protocol"
 )
@@ -22,9 +22,10 @@ import (
 type sendRound struct {
 	*Queues
 
-	queue    string
-	messages []*outgoing
-	producer *producer // nil: batches are not numbered
+	queue        string
+	messages     []*outgoing
+	producer     *producer // nil: batches are not numbered
+	leaveRefused bool      // see queueing.LeaveRefused
 
 	mu      sync.Mutex         // guards until, and is held during a call of blocked
 	until   time.Time          // the end of retries
@@ -54,6 +55,9 @@ func (r *sendRound) run(ctx context.Context, calls ...*sendCall) {
 		setResults(r.messages, stored{first: -1}, err)
 		return
 	}
+	if t.isQueue {
+		r.refuseLongDelays(ctx)
+	}
 	var sending sync.WaitGroup
 	parts := r.place(t)
 	for partition, messages := range parts {
@@ -65,6 +69,23 @@ func (r *sendRound) run(ctx context.Context, calls ...*sendCall) {
 	}
 	sending.Wait()
 	r.release(r.producer)
+}
+
+// refuseLongDelays takes the messages out of the round that would be delivered too early.
+func (r *sendRound) refuseLongDelays(ctx context.Context) {
+	now := time.Now().UnixMilli()
+	refusal := sync.OnceValue(func() error { return r.CheckDelay(ctx, MaxFarDelay) })
+	r.messages = slices.DeleteFunc(r.messages, func(m *outgoing) bool {
+		checker := queueing.HeaderChecker{Now: now, Ranks: true}
+		for _, h := range m.record.Headers {
+			_ = checker.Add(h.Key, h.Value) // the leader decides about invalid headers
+		}
+		if checker.Ahead() <= MaxDelay.Milliseconds() || refusal() == nil {
+			return false
+		}
+		setResults([]*outgoing{m}, stored{first: -1}, refusal())
+		return true
+	})
 }
 
 // stored is the answer to a batch.
@@ -125,22 +146,21 @@ func (r *sendRound) awaitDisk(err error, fullDisk time.Time) (until time.Time, o
 // the caller had better know.
 const diskTimeout = 3 * time.Second
 
-// place chooses the partitions of the messages. Those with a key go where Kafka's clients send them.
-// The others of a round go to one partition, as long as they fit into a batch, because a batch costs
+// place chooses the partitions of the messages. Those that queueing.Placement leaves free
+// go to one partition, as long as they fit into a batch, because a batch costs
 // the brokers about the same whatever its size. The next round takes the next partition, so workers
-// get messages from several leaders. In a queue that gathers them, they all go to partition 0.
+// get messages from several leaders.
 func (r *sendRound) place(t topic) map[int32][]*outgoing {
 	led := r.led(t)
-	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(t.name)
 	parts := map[int32][]*outgoing{}
 	next, room := int32(0), 0 // for messages without a key
 	for _, m := range r.messages {
 		if p := m.call.partition; p != nil && int(*p) < len(t.partitions) {
 			m.partition = *p
-		} else if m.partitionKey != nil {
-			m.partition = t.partitions[byKey.Partition(&kgo.Record{Key: m.partitionKey}, len(t.partitions))].Partition
+		} else if home, fixed := t.placement.Of(m.record.Key, m.id, m.record.Value); fixed {
+			m.partition = home
 		} else {
-			if room < m.size && len(led) > 0 && !t.gathers {
+			if room < m.size && len(led) > 0 {
 				next, room = led[int(r.cursor.Add(1)%uint32(len(led)))], batchBytes
 			}
 			m.partition = next
@@ -287,6 +307,9 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 	p := kmsg.NewProduceRequestTopicPartition()
 	p.Partition, p.Records = partition, b
 	p.UnknownTags.Set(protocol.TagWantRepeated, nil)
+	if r.leaveRefused {
+		p.UnknownTags.Set(tagged.LeaveRefused, nil)
+	}
 	to.Partitions = append(to.Partitions, p)
 	req.Topics = append(req.Topics, to)
 	resp, err := request[*kmsg.ProduceResponse](ctx, r.broker(leader), req)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // source is a partition that a member reads. It belongs to the queue, or to a topic that the queue
@@ -66,7 +67,7 @@ func (m *Member) findTopics(ctx context.Context) ([]topic, error) {
 	}
 	topics := []topic{own}
 	for _, name := range names {
-		if t, ok := found[name]; ok && !t.unreadable {
+		if t, ok := found[name]; ok && allows(t.authorized, kmsg.ACLOperationRead) {
 			topics = append(topics, t)
 		}
 	}

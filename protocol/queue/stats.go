@@ -41,6 +41,10 @@ type Stats struct {
 	Paused bool `json:"paused,omitempty"`
 	// Misplaced is nil unless producers have lately sent messages to the wrong partitions.
 	Misplaced *protocol.Misplaced `json:"misplaced,omitempty"`
+	// Full is the queue's overflow mode, such as reject-publish, if a partition is at the limit of length.
+	Full string `json:"full,omitempty"`
+	// HoldsDeadLetters means that this is the dead-letter queue of another.
+	HoldsDeadLetters bool `json:"holds_dead_letters,omitempty"`
 }
 
 // PartitionStats are the numbers of one partition.
@@ -73,7 +77,7 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		return nil, err
 	}
 	stats := []Stats{}
-	letters := newLetterCounts(q, topo.groups, topo.deadLetters)
+	letters := newLetterCounts(q, topo)
 	for _, queue := range queues {
 		t, ok := topics[queue]
 		if !ok { // deleted meanwhile
@@ -88,9 +92,9 @@ func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
 		for _, group := range readers {
 			s := countStates(q.withNew(ctx, t, topo.groups[group][queue]))
 			s.Queue, s.Group, s.DeadLetters, s.OldestSeconds = queue, group, -1, -1
-			s.Paused = topo.groups[group].paused(queue)
-			if topic, ok := topo.deadLetters[group]; ok {
-				s.DeadLetterTopic, s.DeadLetters = topic, letters.of(ctx, queue, topic)
+			s.Paused, s.HoldsDeadLetters = topo.groups[group].paused(queue), len(letters.senders[queue]) > 0
+			if topics := topo.letterTopics(group); len(topics) > 0 {
+				s.DeadLetterTopic, s.DeadLetters = letters.sum(ctx, queue, topics)
 			}
 			if oldest, ok := q.oldest(ctx, t, s.Partitions); ok {
 				s.OldestSeconds = time.Since(oldest).Seconds()

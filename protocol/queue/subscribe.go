@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/timers"
 )
 
@@ -20,20 +20,31 @@ import (
 const deadLetterDeliveries = "32767"
 
 // subscribeDeadLetters creates the group of a dead-letter topic. The topic is a queue itself, and
-// the group has its name.
-func (q *Queues) subscribeDeadLetters(ctx context.Context, topic string) error {
-	return q.subscribeFromStart(ctx, topic, topic, map[string]string{ConfigMaxDeliveries: deadLetterDeliveries})
-}
-
-// subscribeFromStart makes a group read a queue from its first message.
-func (q *Queues) subscribeFromStart(ctx context.Context, topic, group string, configs map[string]string) error {
-	configs = maps.Clone(configs)
-	configs[ConfigOffsetReset] = "earliest"
-	if err := q.setGroupConfigs(ctx, group, configs, false); err != nil {
+// the group has its name. A delivery limit that somebody has chosen stays.
+func (q *Queues) subscribeDeadLetters(ctx context.Context, topic string, validateOnly bool) error {
+	have, err := q.groupValues(ctx, topic)
+	if err != nil {
 		return err
 	}
-	return q.Subscribe(ctx, group, topic)
+	configs := map[string]string{}
+	if !have.isSetUp() {
+		_, configs = queueing.ImpliedConfigs(topic)
+		configs[ConfigOffsetReset] = fromStart
+	}
+	if !have.isSet(ConfigMaxDeliveries) && !have.isSet(ConfigDeadLetters) {
+		configs[ConfigMaxDeliveries] = deadLetterDeliveries
+	}
+	if err := q.setGroupConfigs(ctx, topic, configs, validateOnly); err != nil || validateOnly {
+		return err
+	}
+	return q.Subscribe(ctx, topic, topic)
 }
+
+// fromStart is the ConfigOffsetReset of a queue's groups.
+const fromStart = "earliest"
+
+// isSetUp says whether a group has got its configs from the creation of a queue, by any front end.
+func (v configValues) isSetUp() bool { return v.isSet(ConfigOffsetReset) }
 
 // Subscribe makes a group read a topic. When it returns, the group has a start offset in every
 // partition, so it gets all messages that are sent from then on. For that Subscribe joins the group

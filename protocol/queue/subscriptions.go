@@ -114,6 +114,10 @@ func (q *Queues) RemoveSubscription(ctx context.Context, queue, topic string) er
 	if !slices.ContainsFunc(subscriptions, func(s Subscription) bool { return s.Topic == topic }) {
 		return &NoSubscriptionError{queue, topic}
 	}
+	// This only checks the right to change the group. Who may remove the filter depends on the offsets.
+	if err := q.setGroupConfigs(ctx, queue, nil, true); err != nil {
+		return err
+	}
 	req := kmsg.NewPtrDeleteShareGroupOffsetsRequest()
 	req.GroupID = queue
 	asked := kmsg.NewDeleteShareGroupOffsetsRequestTopic()

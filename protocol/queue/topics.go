@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 )
 
@@ -42,8 +44,8 @@ type topic struct {
 	partitions []kmsg.MetadataResponseTopicPartition // in their order
 	// isQueue is valid if toldQueue is true. Kafka's brokers, and older ones of balsa, do not tell.
 	isQueue, toldQueue bool
-	gathers            bool // see protocol.TagGather
-	unreadable         bool // the client may not read it; only visibleTopics asks
+	placement          queueing.Placement
+	authorized         int32 // the client's operations, if lookUp has asked for them: see allows
 }
 
 // replicas returns the largest number of replicas that a partition has.
@@ -146,11 +148,13 @@ func newMetadataRequest() *kmsg.MetadataRequest {
 func topicOf(name string, t *kmsg.MetadataResponseTopic) topic {
 	slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
 	isQueue, told := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue)
-	may := func(op kmsg.ACLOperation) bool { return t.AuthorizedOperations&(1<<op) != 0 }
 	return topic{
 		name: name, id: t.TopicID, partitions: t.Partitions, isQueue: isQueue == 1, toldQueue: told,
-		gathers:    protocol.HasTag(&t.UnknownTags, protocol.TagGather),
-		unreadable: may(kmsg.ACLOperationDescribe) && !may(kmsg.ACLOperationRead), // neither, if the broker does not tell
+		authorized: t.AuthorizedOperations,
+		placement: queueing.Placement{
+			Partitions: len(t.Partitions), Content: protocol.HasTag(&t.UnknownTags, tagged.Gather),
+			Keyless: protocol.HasTag(&t.UnknownTags, tagged.GatherAll),
+		},
 	}
 }
 

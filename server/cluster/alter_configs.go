@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
@@ -10,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
+	"balsa/internal/tagged"
+	"balsa/protocol"
 	"balsa/raft"
 	"balsa/server/internal/owner"
 )
@@ -162,6 +165,9 @@ func (d *Decider) alter(
 		return nil, failf(kerr.InvalidRequest, "Each resource must appear at most once.")
 	}
 	res, f := d.findResource(img, key)
+	if f == nil {
+		f = res.checkExpected(tags)
+	}
 	if f != nil {
 		return nil, f
 	}
@@ -192,6 +198,24 @@ func (d *Decider) alter(
 		return nil, f
 	}
 	return append(res.changes(configs), ownerRecords(res.group, before, owners)...), nil
+}
+
+// checkExpected applies tagged.Expected.
+func (r *resource) checkExpected(tags *kmsg.Tags) *failure {
+	value := protocol.BytesTag(tags, tagged.Expected)
+	if len(value) == 0 {
+		return nil
+	}
+	var expected map[string]string
+	if json.Unmarshal(value, &expected) != nil || r.scope != ScopeTopic && r.scope != ScopeGroup {
+		return failf(kerr.InvalidRequest, "Expected configs must be a JSON object, for a topic or a group.")
+	}
+	for _, name := range sortedKeys(expected) {
+		if r.set[name] != expected[name] {
+			return failf(kerr.InvalidUpdateVersion, "The config %.100s has changed meanwhile.", name)
+		}
+	}
+	return nil
 }
 
 // normalizeGroup gives the new configs of a group the form in which they are stored, and returns

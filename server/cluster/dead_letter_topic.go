@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/rules/queueing"
@@ -26,4 +28,25 @@ func (img *Image) checkDeadLetterTopic(group, topic string) *failure {
 			ConfigDeadLetterTopic, topic, queueing.AllowAttribute, group)
 	}
 	return nil
+}
+
+// DeadLetterTopics returns the topics that hold the dead letters of a group: its dead-letter topic,
+// or else the queues behind the dead-letter exchange of the queue with its name.
+func (r *Resolver) DeadLetterTopics(img *Image, group string) []string {
+	if topic := img.GroupConfigs[group][ConfigDeadLetterTopic]; topic != "" {
+		return []string{topic}
+	}
+	topics := img.Routing.DeadLetterQueues(img.Routing.Queue(group))
+	return slices.DeleteFunc(topics, func(topic string) bool { return !r.IsQueue(img, topic) })
+}
+
+// DeadLetterSources returns the groups whose dead letters each topic holds.
+func (r *Resolver) DeadLetterSources(img *Image) map[string][]string {
+	groups := map[string][]string{}
+	for group := range img.GroupConfigs {
+		for _, topic := range r.DeadLetterTopics(img, group) {
+			groups[topic] = append(groups[topic], group)
+		}
+	}
+	return groups
 }

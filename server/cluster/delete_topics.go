@@ -7,6 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/keylimit"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
+	"balsa/protocol"
 	"balsa/server/internal/owner"
 )
 
@@ -25,6 +29,7 @@ func (d *Decider) deleteTopics(img *Image, req *kmsg.DeleteTopicsRequest) Decisi
 	duplicates := countDeletes(img, wanted)
 	var records []Record
 	var deleted []string
+	groups := deletedGroups{}
 	for i := range wanted {
 		id, f := d.topicToDelete(img, req.Version, &wanted[i])
 		if f == nil && duplicates[id] > 1 {
@@ -37,10 +42,14 @@ func (d *Decider) deleteTopics(img *Image, req *kmsg.DeleteTopicsRequest) Decisi
 			r.Topic, r.TopicID = &name, id
 			records = append(records, img.topicDeletion(img.Topics[id])...)
 			deleted = append(deleted, name)
+			if img.Feature(FeatureQueue) >= queueing.MarksLevel { // an older broker has not checked the rights
+				groups.add(name, queueing.ParseDeletedGroups(protocol.BytesTag(&wanted[i].UnknownTags, tagged.Groups)))
+			}
 		}
 		resp.Topics = append(resp.Topics, r)
 	}
 	records = append(records, routingRecords(img.Routing.TopicsDeleted(deleted))...)
+	records = append(records, groups.records(img)...)
 	return Decision{Records: records, Response: resp}
 }
 
@@ -51,12 +60,48 @@ func (img *Image) topicDeletion(t *Topic) []Record {
 	if img.Routing.Queue(t.Name) == nil {
 		return append(records, img.deleteSchedules(t.Name)...)
 	}
-	group := resource{scope: ScopeGroup, group: t.Name, set: img.GroupConfigs[t.Name]}
-	owners := maps.Clone(img.Owners[t.Name]) // its holds on other topics last as long as the group
+	return append(records, img.groupDeletion(t.Name, t.Name)...)
+}
+
+// groupDeletion returns the records that remove the configs and owners of a deleted topic's group.
+func (img *Image) groupDeletion(name, topic string) []Record {
+	group := resource{scope: ScopeGroup, group: name, set: img.GroupConfigs[name]}
+	owners := maps.Clone(img.Owners[name]) // its holds on other topics last as long as the group
 	maps.DeleteFunc(owners, func(key owner.Key, _ owner.Owner) bool {
-		return key.Topic == t.Name || key.Kind == owner.Route || key.Kind == owner.Schedule
+		return key.Topic == topic || key.Kind == owner.Route || key.Kind == owner.Schedule
 	})
-	return slices.Concat(records, group.changes(nil), ownerRecords(t.Name, img.Owners[t.Name], owners))
+	return append(group.changes(nil), ownerRecords(name, img.Owners[name], owners)...)
+}
+
+// deletedGroups has the groups of tagged.Groups by name, each once.
+type deletedGroups map[string]deletedGroup
+
+type deletedGroup struct {
+	own    bool
+	topics []string
+}
+
+func (all deletedGroups) add(topic string, named queueing.DeletedGroups) {
+	for i, name := range slices.Concat(named.Own, named.Others) {
+		all[name] = deletedGroup{all[name].own || i < len(named.Own), append(all[name].topics, topic)}
+	}
+}
+
+func (all deletedGroups) records(img *Image) (records []Record) {
+	for _, name := range sortedKeys(all) {
+		if all[name].own {
+			records = append(records, img.groupDeletion(name, all[name].topics[0])...)
+			continue
+		}
+		group := resource{scope: ScopeGroup, group: name, set: img.GroupConfigs[name]}
+		kept := maps.Clone(group.set)
+		for _, topic := range all[name].topics {
+			delete(kept, ShareFilterPrefix+topic)
+			delete(kept, keylimit.PausedPrefix+topic)
+		}
+		records = append(records, group.changes(kept)...)
+	}
+	return records
 }
 
 // countDeletes counts the occurrences of each topic in the request, by name or id.

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/queueing"
 )
 
 func keyInFlight(value string) error {
@@ -46,11 +47,21 @@ func keepPauses(present, configs map[string]string) {
 	}
 }
 
-// Gathers says whether the messages of a queue that have no key belong into one partition. Only there
-// a limit holds for all of them, and equal content is noticed. The metadata does not say which groups
-// read a queue, so only the group with its name counts.
-func (img *Image) Gathers(queue string) bool {
+// Placement returns the rule for the partitions of a queue's messages. The metadata does not say which
+// groups read a queue, so only the limits of the group with its name count.
+func (img *Image) Placement(queue string) queueing.Placement {
 	t := img.TopicsByName[queue]
-	return t != nil && len(t.Partitions) > 1 &&
-		(keylimit.LimitsKeyless(img.GroupConfigs[queue]) || t.Configs["queue.deduplication"] == "content")
+	if t == nil || len(t.Partitions) == 1 {
+		return queueing.Placement{Partitions: 1}
+	}
+	return queueing.Placement{
+		Partitions: len(t.Partitions), Content: t.Configs["queue.deduplication"] == "content",
+		Keyless: keylimit.LimitsKeyless(img.GroupConfigs[queue]),
+	}
+}
+
+// Gathers says whether the messages of a queue that have no key and no id belong into partition 0.
+func (img *Image) Gathers(queue string) bool {
+	p := img.Placement(queue)
+	return p.Content || p.Keyless
 }

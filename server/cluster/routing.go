@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"maps"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,7 +35,13 @@ func routingRecords(changes []routing.Change) []Record {
 
 // Routing returns the topology of an image, with the kinds of its topics.
 func (r *Resolver) Routing(img *Image) routing.State {
-	return routing.State{Topology: img.Routing, Version: img.Version, Kind: func(topic string) routing.TopicKind {
+	config := func(topic, name string) string {
+		if d := topicConfigs.find(name); d != nil {
+			return cmp.Or(img.TopicsByName[topic].Configs[name], r.unsetValue(d))
+		}
+		return r.GroupValue(img, topic, name)
+	}
+	kind := func(topic string) routing.TopicKind {
 		switch {
 		case img.TopicsByName[topic] == nil:
 			return routing.NoTopic
@@ -42,7 +49,8 @@ func (r *Resolver) Routing(img *Image) routing.State {
 			return routing.QueueTopic
 		}
 		return routing.StreamTopic
-	}}
+	}
+	return routing.State{Topology: img.Routing, Version: img.Version, Kind: kind, Config: config}
 }
 
 // alterRouting answers the routing.Operations of a request. The handler has checked their rights.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/priority"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/schedule"
 	"balsa/server/internal/owner"
 )
@@ -70,7 +72,7 @@ func (d *Decider) stampSchedule(img *Image, queue, name, value string) (schedule
 	exists := err == nil
 	next := old
 	if next.Paused = asked.Paused; !asked.Switch {
-		if err := asked.Check(); err != nil {
+		if err := cmp.Or(asked.Check(), d.checkPriority(img, queue, asked.Headers)); err != nil {
 			return next, err
 		}
 		next.Definition = asked.Definition
@@ -82,7 +84,7 @@ func (d *Decider) stampSchedule(img *Image, queue, name, value string) (schedule
 		// Without a key it takes partition 0, so that a limit counts all such messages as one key.
 		// The limit may be set later, when the partition can no longer change.
 		if next.Key != "" {
-			next.Partition = schedule.PartitionOf(next.Key, len(img.TopicsByName[queue].Partitions))
+			next.Partition, _ = img.Placement(queue).Of([]byte(next.Key), nil, nil)
 		}
 		next.Created = img.Version + 1
 	case next.Key != old.Key:
@@ -92,6 +94,16 @@ func (d *Decider) stampSchedule(img *Image, queue, name, value string) (schedule
 		next.Since = d.Now().UTC().Truncate(time.Second)
 	}
 	return next, nil
+}
+
+// checkPriority refuses a numeric priority for a queue that has none. The leader does not check ticks.
+func (d *Decider) checkPriority(img *Image, queue string, headers map[string]string) error {
+	value, ok := headers[priority.Header]
+	if !ok {
+		return nil
+	}
+	checker := queueing.HeaderChecker{Ranks: d.resolver.TopicConfig(img, img.TopicsByName[queue]).MaxPriority > 0}
+	return checker.Add([]byte(priority.Header), []byte(value))
 }
 
 // scheduleLevel returns PauseLevel if a group's config is a schedule that needs it, or else 0.

@@ -13,6 +13,7 @@ import (
 
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -37,8 +38,6 @@ type draft struct {
 	Action, Back               string   // URLs
 	KeyAs, ValueAs             encoding
 	Problem                    *plainError
-
-	ahead time.Duration // until the message is due
 }
 
 func newDraft(topic string) *draft {
@@ -119,17 +118,17 @@ func (d *draft) record(now time.Time) (*kgo.Record, error) {
 // addQueueHeaders adds the delay and the priority of the form.
 func (d *draft) addQueueHeaders(record *kgo.Record, now time.Time) error {
 	if d.Delay != "" {
-		header, at, err := parseDelay(d.Delay, now)
+		header, _, err := parseDelay(d.Delay, now)
 		if err != nil {
 			return fmt.Errorf("deliver: %w", err)
 		}
-		record.Headers, d.ahead = append(record.Headers, header), at.Sub(now)
+		record.Headers = append(record.Headers, header)
 	}
 	priority, err := queue.ParsePriority(cmp.Or(d.Priority, "normal"))
 	if priority != queue.Normal {
 		record.Headers = append(record.Headers, priority.Header())
 	}
-	return err
+	return cmp.Or(err, queueing.CheckTyped(now, record.Headers...))
 }
 
 // parseDelay reads a duration or a time. It returns the header that delays a message, and the time
@@ -237,11 +236,7 @@ func (d *draft) forQueue() *draft {
 // send stores a message, and shows it in its list.
 func (v *visit) send(d *draft, record *kgo.Record) error {
 	if d.Problem == nil {
-		err := v.cluster.Queues.CheckDelay(v.r.Context(), d.ahead)
-		if err == nil {
-			err = v.cluster.Queues.Send(v.r.Context(), d.Topic, record).FirstErr()
-		}
-		if err != nil {
+		if err := v.cluster.Queues.Send(v.r.Context(), d.Topic, record).FirstErr(); err != nil {
 			d.Problem = explain(err)
 		} else if queue.IsDuplicate(record) {
 			d.Problem = &plainError{

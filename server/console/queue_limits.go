@@ -19,6 +19,9 @@ func (s queueStats) Reasons() []string {
 	if s.Paused {
 		return []string{operator.QueueFor(s.Queue, s.Group) + " is paused"}
 	}
+	if s.Full != "" {
+		return append(operator.WhyHeld(s.Held), operator.WhyFull(s.Full))
+	}
 	return operator.WhyHeld(s.Held)
 }
 

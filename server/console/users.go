@@ -3,14 +3,18 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/client/operator"
 	"balsa/internal/httpserver"
+	"balsa/internal/rules/owned"
+	"balsa/internal/safetext"
 	"balsa/server/acl"
 )
 
@@ -114,6 +118,9 @@ func (v *visit) deleteUser() error {
 		Section: "users", Subject: link{name, aclsURL(name)}, Title: "Delete", Button: "Delete the user", Danger: true, Back: "/users",
 		Question: "Delete user " + name + "?", Text: "Its clients lose their connections, and cannot log in again.",
 	}
+	if things, _ := v.ops.Owned(ctx, owned.Query{User: name}); len(things) > 0 {
+		d.Text += " " + describeOwned(name, things)
+	}
 	if len(bindings) > 0 {
 		label := "Remove its " + plural(len(bindings), "ACL") + ", too. Otherwise a new user of that name has them."
 		d.Fields = []field{{Name: "acls", Label: label, Kind: "checkbox"}}
@@ -125,4 +132,18 @@ func (v *visit) deleteUser() error {
 		}
 		return d.Back, err
 	})
+}
+
+// describeOwned names the first things of a user.
+func describeOwned(user string, things owned.Things) string {
+	const most = 10
+	var names []string
+	for _, t := range things[:min(len(things), most)] {
+		names = append(names, t.String())
+	}
+	if len(things) > most {
+		names = append(names, fmt.Sprintf("and %d more", len(things)-most))
+	}
+	return "It owns " + strings.Join(names, ", ") + ". They may stop until their next owner runs: balsa user adopt " +
+		safetext.Arguments(user)
 }

@@ -96,24 +96,25 @@ func (h *Host) TopicsDeleted() {
 	if before != nil && !anyDeleted(before, now) {
 		return
 	}
-	declared := deletedQueues(before, now)
+	queues := deletedQueues(before, now)
 	for _, s := range h.allShards() {
 		s.withLeader(func(l *group.Leader, now time.Time) {
 			l.DeleteOrphans(now)
-			for _, queue := range declared {
+			for _, queue := range queues {
 				l.DeleteQueueGroup(queue)
 			}
 		})
 	}
 }
 
-// deletedQueues returns the topics of the queues that were declared over AMQP, and are deleted.
+// deletedQueues returns the topics that were deleted together with the configs of their groups.
 func deletedQueues(before, now *cluster.Image) (topics []string) {
 	if before == nil {
 		return nil
 	}
 	for _, c := range cluster.ChangedTopics(before, now) {
-		if c.After == nil && before.Routing.Queue(c.Before.Name) != nil {
+		if c.After == nil && before.GroupConfigs[c.Before.Name]["share.auto.offset.reset"] != "" &&
+			len(now.GroupConfigs[c.Before.Name]) == 0 {
 			topics = append(topics, c.Before.Name)
 		}
 	}

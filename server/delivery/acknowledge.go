@@ -26,6 +26,12 @@ type AcknowledgeArgs struct {
 	Purge bool
 	// Error says why the member releases or rejects the records; empty: it does not say.
 	Error string
+	// Running lets Cancel take a record in flight, which then gets no further delivery.
+	Running bool
+	// Promote ends the delay of the first offset in Acks. It needs share.Policy.Marks.
+	Promote bool
+	// KeepReceipt is that of share.AcknowledgeArgs.
+	KeepReceipt bool
 }
 
 // Acknowledge applies a member's acknowledgements of records that it acquired: all of them, or none
@@ -38,8 +44,8 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 	if a.Purge {
 		return e.purge(a.Group)
 	}
-	if a.Cancel && len(a.Acks) > 0 {
-		return e.Cancel(a.Group, a.Acks[0].First)
+	if (a.Cancel || a.Promote) && len(a.Acks) > 0 {
+		return e.changeRecord(&a, a.Acks[0].First)
 	}
 	if slices.ContainsFunc(a.Acks, returns) {
 		e.indexNow(a.Group, indexScope{inFlight: true}, newRequestBudget()) // a refund needs their keys
@@ -52,7 +58,7 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 	}
 	change, err := s.acknowledge(share.AcknowledgeArgs{
 		Member: a.Member, Now: e.Now().UnixMilli(), Policy: s.policy, Acks: a.Acks,
-		LockMs: clampLock(a.Lock), DelayMs: clampLock(a.Delay),
+		LockMs: clampLock(a.Lock), DelayMs: clampLock(a.Delay), KeepReceipt: a.KeepReceipt,
 	})
 	switch {
 	case errors.Is(err, share.ErrInvalidRecordState):
@@ -106,6 +112,25 @@ func (e *Engine) Release(group, member string) {
 	}
 	e.proposeAll(s, func() share.Change { return s.leader.ReleaseMember(member, s.policy) })
 	e.wakeNextFetch(s)
+}
+
+// inheritedLock is how long a member of an earlier leader's session has to acknowledge or renew its
+// records at the new leader. Java's and librdkafka's consumers never do: they count on Kafka, whose
+// locks end with their leader.
+const inheritedLock = 3 * time.Second
+
+// boundInheritedLocks shortens the locks of an earlier term to inheritedLock, except those of
+// detached members. The caller holds e.mu.
+func (e *Engine) boundInheritedLocks(s *sharePartition, now time.Time) {
+	if s.leader.Counts().Acquired == 0 {
+		return
+	}
+	e.reschedule(s, func(r share.Run) int64 {
+		if r.State == share.Acquired && !share.Detached(r.Member) {
+			return min(r.Until, now.Add(inheritedLock).UnixMilli())
+		}
+		return r.Until
+	})
 }
 
 // Return makes the records of a delivery available again, as if they had not been delivered: their

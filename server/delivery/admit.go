@@ -18,9 +18,12 @@ import (
 
 // admittedRecord is a record that will wait once it is written. A census may not know it yet.
 type admittedRecord struct {
-	offset log.Offset
-	size   int64 // of its value
+	offset    log.Offset
+	size      int64  // of its value
+	recipient string // empty: all groups
 }
+
+func (r admittedRecord) reaches(group string) bool { return r.recipient == "" || r.recipient == group }
 
 // Admit is called right before a batch is proposed at offset base, in a queue with a limit of length
 // or a short time to live. It returns up to most records for which some group has no room. Unless
@@ -84,11 +87,33 @@ func (e *Engine) expectedLength(s *sharePartition, committed log.Offset) length 
 	n := s.census.waiting
 	n.add(max(int64(committed-s.census.next), 0), 0) // behind an open transaction or a costly filter
 	for _, r := range e.admitted {
-		if r.offset >= s.census.next && isWaiting(s.leader.At(r.offset)) {
+		if r.offset >= s.census.next && r.reaches(s.group) && isWaiting(s.leader.At(r.offset)) {
 			n.add(1, r.size)
 		}
 	}
 	return n
+}
+
+// Overflow returns the value of queue.overflow if some group is at the limit of length, or else "".
+func (e *Engine) Overflow() string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, group := range e.replicated.ids() {
+		if s, err := e.update(group); err == nil && s.isFull() {
+			return s.config.Queue.Overflow
+		}
+	}
+	return ""
+}
+
+// isFull says whether the group has no room for one more record of average size. The caller holds
+// e.mu.
+func (s *sharePartition) isFull() bool {
+	if !s.config.Queue.Limited() || s.census == nil {
+		return false
+	}
+	n := s.census.waiting
+	return n.records > 0 && s.config.Queue.Exceeded(n.records+1, n.bytes+n.bytes/n.records)
 }
 
 // undelayed returns the records without a delay of a batch that will get the offset base.
@@ -98,7 +123,9 @@ func (e *Engine) undelayed(b batch.Batch, base log.Offset) (records []admittedRe
 	defer r.Close()
 	for r.Next() {
 		if rec := r.Record(); deliverAt(&rec, h.MaxTimestamp, delay) <= h.MaxTimestamp {
-			records = append(records, admittedRecord{base + rec.Offset - h.BaseOffset, int64(len(rec.Value))})
+			records = append(records, admittedRecord{
+				base + rec.Offset - h.BaseOffset, int64(len(rec.Value)), queueing.RecipientOf(e.Topic, &rec),
+			})
 		}
 	}
 	return records, r.Err()
@@ -114,7 +141,7 @@ func refusals(
 		}
 		var full []string
 		for _, l := range lengths {
-			if rules.Exceeded(l.records+1, l.bytes+r.size) {
+			if r.reaches(l.group) && rules.Exceeded(l.records+1, l.bytes+r.size) {
 				full = append(full, l.group)
 			}
 		}
@@ -123,7 +150,9 @@ func refusals(
 			continue
 		}
 		for i := range lengths {
-			lengths[i].add(1, r.size)
+			if r.reaches(lengths[i].group) {
+				lengths[i].add(1, r.size)
+			}
 		}
 	}
 	return refused
@@ -166,7 +195,7 @@ func (w *letterCollector) addRefused(b batch.Batch, offsets []log.Offset) (err e
 	for r.Next() {
 		rec := r.Record()
 		_, found := slices.BinarySearch(offsets, rec.Offset)
-		if !found || policy != nil && !budget.wants(policy, &rec) {
+		if !found || !w.isFor(&rec) || policy != nil && !budget.wants(policy, &rec) {
 			continue
 		}
 		letter := w.letter(&rec, &share.Run{Reason: share.Overflow})

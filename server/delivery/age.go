@@ -17,7 +17,8 @@ func (e *Engine) DueSince(group string) (since time.Time, ok bool) {
 	if window == nil {
 		return time.Time{}, false
 	}
-	s := dueSearch{engine: e, span: e.findDelays(readSpan{to: e.Log.HighWatermark()}), left: maxCountBytes}
+	span := e.findDelays(e.forGroup(readSpan{to: e.Log.HighWatermark()}, group))
+	s := dueSearch{engine: e, span: span, left: maxCountBytes}
 	for r := range window.Runs(window.Start()) {
 		if delayed := r.State == share.Available && r.Until > s.span.now; !delayed && !r.State.Decided() && !s.search(r.First, r.Last) {
 			return time.UnixMilli(s.since), s.since > 0

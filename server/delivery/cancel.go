@@ -14,6 +14,12 @@ import (
 // Errors: INVALID_RECORD_STATE if the record is in flight or done, or if there is none at this offset;
 // NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, KAFKA_STORAGE_ERROR.
 func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
+	return e.changeRecord(&AcknowledgeArgs{Group: group, Cancel: true}, offset)
+}
+
+// changeRecord cancels or promotes a record. Errors are those of Cancel.
+func (e *Engine) changeRecord(a *AcknowledgeArgs, offset log.Offset) (*Decision, error) {
+	group := a.Group
 	freed := e.FreedBelow != nil && offset < e.FreedBelow() && e.Done(offset)
 	// The window will grow over the earlier offsets. Only the index knows which of them are delayed,
 	// unwanted or without a record.
@@ -42,13 +48,28 @@ func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
 	switch s.leader.At(offset).State {
 	case share.Available:
 	case share.Acquired:
-		return nil, fmt.Errorf("%w: the message at offset %d is in flight", kerr.InvalidRecordState, offset)
+		if !a.Running || !s.policy.Marks {
+			return nil, fmt.Errorf("%w: the message at offset %d is in flight", kerr.InvalidRecordState, offset)
+		}
 	default:
 		return nil, fmt.Errorf("%w: the message at offset %d is done or cancelled already", kerr.InvalidRecordState, offset)
 	}
-	p := e.propose(s, s.leader.Skip([]share.Range{{First: offset, Last: offset}}))
-	e.wakeNextFetch(s) // the next record of its key may be free
-	return &Decision{proposals: []Proposal{p}}, nil
+	if a.Promote {
+		e.promote(s, offset)
+	} else {
+		policy := s.policy
+		policy.Marks = policy.Marks && e.IsQueue() // the groups of a stream are independent
+		e.propose(s, s.leader.Cancel(offset, policy))
+	}
+	e.wakeNextFetch(s) // for this record, or for the next one of its key
+	return s.decisionsInFlight(), nil
+}
+
+// promote ends the delay of a record, unless the index has it as due. The caller holds e.mu.
+func (e *Engine) promote(s *sharePartition, offset log.Offset) {
+	if s.leader.At(offset).Until != 0 || offset >= s.index.Fed() {
+		e.propose(s, s.leader.Promote(offset))
+	}
 }
 
 // Done says whether all share groups have acknowledged a record or given it up, by the replicated
@@ -56,6 +77,11 @@ func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
 func (e *Engine) Done(offset log.Offset) bool {
 	open, groups := e.undecidedGroups(offset)
 	return groups > 0 && len(open) == 0
+}
+
+// Needs says whether a record waits or is in flight for a group, by the replicated state.
+func (e *Engine) Needs(group string, offset log.Offset) bool {
+	return e.replicated.undecided(offset)[group]
 }
 
 // undecidedGroups returns the groups for which a record waits or is in flight, and the number of all

@@ -38,7 +38,14 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 		return letter
 	}
 	letter.Key, letter.Value = clone(rec.Key), clone(rec.Value)
+	fanOut := e.IsQueue() && len(e.replicated.ids()) > 1
+	if fanOut {
+		letter.Headers = append(letter.Headers, header(queueing.RecipientHeader, queueing.Recipient(e.Topic, w.group)))
+	}
 	for _, h := range rec.Headers {
+		if fanOut && string(h.Key) == queueing.RecipientHeader {
+			continue
+		}
 		if h := string(h.Key); h == DeliverAtHeader || h == DelayHeader || h == queueing.TTLHeader {
 			continue // these must not apply to the dead letter, nor to the record if it is sent back
 		}
@@ -50,6 +57,11 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 		letter.Headers = append(letter.Headers, batch.RecordHeader{Key: key, Value: clone(h.Value)})
 	}
 	return letter
+}
+
+// isFor says whether a record is meant for the group. Others can expire before the group reads them.
+func (w *letterCollector) isFor(rec *batch.Record) bool {
+	return !w.engine.IsQueue() || queueing.Reaches(w.engine.Topic, w.group, rec)
 }
 
 // originOf returns the origin of a record. A dead letter keeps that of its message.

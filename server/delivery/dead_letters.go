@@ -230,7 +230,7 @@ func (w *letterCollector) addBatch(b batch.Batch, run *share.Run, at log.Offset)
 	defer r.Close()
 	for r.Next() {
 		rec := r.Record()
-		if rec.Offset < at || rec.Offset > run.Last {
+		if rec.Offset < at || rec.Offset > run.Last || !w.isFor(&rec) {
 			continue
 		}
 		letter := w.letter(&rec, run)

@@ -194,7 +194,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		s = &sharePartition{group: group}
 	}
 	s.forgetSettled()
-	restored := s.leader == nil
+	restored, inherited := s.leader == nil, !s.configured
 	if restored {
 		if err := e.restore(s); err != nil {
 			return nil, err
@@ -218,7 +218,11 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		e.ttls.raise(e.Log.ReadableEnd(false))
 	}
 	limited := e.updateIndex(s, changed, now)
-	if e.followClock(s, now); restored {
+	e.followClock(s, now)
+	if inherited {
+		e.boundInheritedLocks(s, now)
+	}
+	if restored {
 		e.boundDeadlines(s, now)
 		e.setTimer(s) // for the locks and delays in the replicated state
 	}

@@ -83,7 +83,7 @@ const maxCountBytes = 4 << 20
 // ones.
 func (e *Engine) countUnread(group string, from, to log.Offset) (n unread) {
 	first, config := from, e.GroupConfig(group)
-	span := e.findDelays(readSpan{from: from, to: to, unread: from, budget: newRequestBudget()})
+	span := e.findDelays(e.forGroup(readSpan{from: from, to: to, unread: from, budget: newRequestBudget()}, group))
 	if config.Filter != "" && !config.Verdict.Dormant { // the count would tell what the records contain
 		span.filter, _ = filter.Parse(config.Filter) // see setFilter
 	}

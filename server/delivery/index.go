@@ -98,6 +98,7 @@ func (e *Engine) nextIndexRead(s *sharePartition, scope indexScope, end log.Offs
 		span.committed = false // the group may have had another isolation level then
 	} else {
 		span.filter, span.unread, span.marks = s.filter, s.leader.End(), true
+		span = e.forGroup(span, s.group)
 	}
 	if need.Kind == lanes.Unread || need.Kind == lanes.Prescanned {
 		span = e.findDelays(span)

@@ -168,9 +168,11 @@ func (o *openBatches) closeIf(closes func(*openBatch) bool) {
 	})
 }
 
-// cuts says whether the response leaves out the records of a batch that it has not acquired. A
-// detached member often asks for only a few records at a time.
-func (a *acquisition) cuts() bool { return a.index.Rules().Fair || share.Detached(a.args.Member) }
+// cuts says whether the response leaves out the records of a batch that it has not acquired. Workers
+// of a queue often ask for only a few records at a time.
+func (a *acquisition) cuts() bool {
+	return a.index.Rules().Fair || share.Detached(a.args.Member) || a.args.RecordLimit && a.engine.IsQueue()
+}
 
 // reopen adds the open batch with an offset to the pieces of an acquisition. It returns false if there
 // is none, or no memory for it. The caller holds Engine.mu.

@@ -75,6 +75,7 @@ func (e *Engine) Windows() Windows {
 	r := &e.replicated
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	w.StateBytes = int64(r.cancelled.size())
 	for group, s := range r.groups {
 		w.StateBytes, w.ChangeBytes = w.StateBytes+int64(s.Size()), w.ChangeBytes+r.updates[group]
 		if _, dormant := slices.BinarySearch(w.Dormant, group); dormant {
@@ -96,6 +97,9 @@ func (e *Engine) Restate(ctx context.Context) error {
 		if err := e.restateGroup(ctx, group, to); err != nil {
 			return fmt.Errorf("restate share group %q: %w", group, err)
 		}
+	}
+	if err := e.restateCancellations(ctx); err != nil {
+		return err
 	}
 	e.replicated.mu.Lock()
 	defer e.replicated.mu.Unlock()

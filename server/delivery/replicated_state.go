@@ -21,6 +21,7 @@ type replicatedState struct {
 	// groups has the state of each share group by its id.
 	groups    groupStates
 	deletions deletions
+	cancelled cancellations
 	// updates counts, for each group, the bytes of applied entries since one of them last replaced
 	// the whole state. It begins anew with each start of the process.
 	updates map[string]int64
@@ -56,6 +57,7 @@ func (r *replicatedState) apply(e *entry, logStart log.Offset) {
 		delete(r.groups, e.group)
 		r.deletions.add(e.epoch)
 	case opChange:
+		r.cancelled.collect(e.change, logStart)
 		if s != nil { // nil if the group was deleted while this entry was in flight
 			s.Apply(e.change)
 		}
@@ -73,7 +75,9 @@ func (r *replicatedState) create(e *entry, logStart log.Offset) {
 	if s == nil {
 		s = share.New(0)
 	}
+	cancelled := r.cancelledForAll(e.start)
 	s.SetStart(max(e.start, logStart))
+	s.Apply(cancelled)
 	s.SetEpoch(e.epoch)
 	r.groups[e.group] = s
 }
@@ -97,6 +101,7 @@ func (e *Engine) AdvanceStart(logStart log.Offset) {
 	for _, s := range r.groups {
 		s.AdvanceStart(logStart)
 	}
+	r.cancelled.advanceStart(logStart)
 }
 
 // starts returns the share-partition start offset (SPSO) of each group.
@@ -130,10 +135,14 @@ func (r *replicatedState) undecided(o log.Offset) map[string]bool {
 	defer r.mu.Unlock()
 	all := make(map[string]bool, len(r.groups))
 	for group, s := range r.groups {
-		at, _ := s.At(o) // Available beyond the window
-		all[group] = o >= s.Start() && (at.State == share.Available || at.State == share.Acquired)
+		all[group] = isUndecided(s, o)
 	}
 	return all
+}
+
+func isUndecided(s *share.Partition, o log.Offset) bool {
+	at, _ := s.At(o) // Available beyond the window
+	return o >= s.Start() && (at.State == share.Available || at.State == share.Acquired)
 }
 
 // stateOf returns a copy of a group's state, or nil if it has none.
@@ -196,6 +205,9 @@ func (e *Engine) Stream() iter.Seq[[]byte] {
 	for id, s := range r.groups {
 		groups[id] = s.Clone()
 	}
+	if w := r.cancelled.window; w != nil {
+		groups[cancellationsID] = w.Clone()
+	}
 	return func(yield func([]byte) bool) {
 		if groups.stream(yield) {
 			yield(deleted)
@@ -207,6 +219,7 @@ func (e *Engine) Stream() iter.Seq[[]byte] {
 type Snapshot struct {
 	groups    groupStates
 	deletions deletions
+	cancelled cancellations
 }
 
 // DecodeSnapshot decodes the bytes of Engine.Stream. hasDeletions is false for a snapshot of
@@ -216,7 +229,8 @@ func DecodeSnapshot(d *wire.Decoder, hasDeletions bool) (Snapshot, error) {
 	if err != nil {
 		return Snapshot{}, err
 	}
-	s := Snapshot{groups: groups}
+	s := Snapshot{groups: groups, cancelled: cancellations{groups[cancellationsID]}}
+	delete(groups, cancellationsID)
 	if hasDeletions {
 		s.deletions = decodeDeletions(d)
 	}
@@ -228,7 +242,7 @@ func (e *Engine) Restore(s Snapshot) {
 	r := &e.replicated
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.groups, r.deletions = s.groups, s.deletions
+	r.groups, r.deletions, r.cancelled = s.groups, s.deletions, s.cancelled
 	if r.groups == nil {
 		r.groups = groupStates{}
 	}

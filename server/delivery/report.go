@@ -25,6 +25,9 @@ func (e *Engine) Report(group string, maxKeys int) (keylimit.Report, error) {
 	}
 	report, examples := s.index.Report(maxKeys, e.Now().UnixMilli())
 	report.Paused = s.config.Paused
+	if s.isFull() {
+		report.Overflow = s.config.Queue.Overflow
+	}
 	e.setTimer(s)
 	e.mu.Unlock()
 	named := report.Keys[:0]

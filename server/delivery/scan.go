@@ -44,23 +44,24 @@ func (e *Engine) longestDelay() time.Duration {
 
 // readSpan is a range of offsets to read, and what to look for there.
 type readSpan struct {
-	from, to   log.Offset
-	committed  bool           // leave out records of aborted transactions
-	keys       bool           // find the keys of records
-	priorities bool           // find their priorities
-	delays     bool           // find the delays of records
-	delay      int64          // of records that ask for none, in ms
-	onlyDates  bool           // ignore delays that count from the receipt of a record
-	now        int64          // in ms since 1970
-	longest    int64          // delay, in ms
-	jumps      []clockJump    // of the clock, until now
-	filter     *filter.Policy // leave out records that it does not match; nil: none
-	budget     *cpuBudget     // limits the comparisons with filter
-	unread     log.Offset     // filter leaves out records from here on
-	buffer     []byte         // empty, with room for the batches; nil: scan makes one
-	checker    *Engine        // logs invalid delays and priorities; set with delays
-	marks      bool           // filter marks the unwanted records before unread
-	ttls       *ttlMark       // learns of records with a time to live; set by scan
+	from, to     log.Offset
+	committed    bool           // leave out records of aborted transactions
+	keys         bool           // find the keys of records
+	priorities   bool           // find their priorities
+	delays       bool           // find the delays of records
+	delay        int64          // of records that ask for none, in ms
+	onlyDates    bool           // ignore delays that count from the receipt of a record
+	now          int64          // in ms since 1970
+	longest      int64          // delay, in ms
+	jumps        []clockJump    // of the clock, until now
+	filter       *filter.Policy // leave out records that it does not match; nil: none
+	budget       *cpuBudget     // limits the comparisons with filter
+	unread       log.Offset     // filter leaves out records from here on
+	buffer       []byte         // empty, with room for the batches; nil: scan makes one
+	checker      *Engine        // logs invalid delays and priorities; set with delays
+	marks        bool           // filter marks the unwanted records before unread
+	ttls         *ttlMark       // learns of records with a time to live; set by scan
+	queue, group string         // leave out the records for other groups; empty: none
 }
 
 func (s *readSpan) empty() bool { return s.from >= s.to }
@@ -71,6 +72,14 @@ func (e *Engine) findDelays(s readSpan) readSpan {
 	if s.delays, s.now = e.IsQueue(), now.UnixMilli(); s.delays {
 		s.delay, s.jumps = e.Delay().Milliseconds(), e.jumps.until(now)
 		s.longest, s.checker = e.longestDelay().Milliseconds(), e
+	}
+	return s
+}
+
+// forGroup makes s leave out the records that are meant for another group, if the topic is a queue.
+func (e *Engine) forGroup(s readSpan, group string) readSpan {
+	if e.IsQueue() {
+		s.queue, s.group = e.Topic, group
 	}
 	return s
 }
@@ -121,7 +130,8 @@ func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (sca
 		parsed := share.Batch{First: h.BaseOffset, Last: h.LastOffset()}
 		holes := int64(h.Count) != int64(h.LastOffsetDelta)+1 // compaction removed records from the batch
 		filtered := span.filter != nil && (span.marks || parsed.Last >= span.unread)
-		if holes || filtered || span.keys || span.delay > 0 || (span.delays || span.priorities) && mayHaveRules(b[:h.Length], &h) {
+		needsRules := span.delays || span.priorities || span.group != ""
+		if holes || filtered || span.keys || span.delay > 0 || needsRules && mayHaveRules(b[:h.Length], &h) {
 			if parsed.Records, err = parseRecords(b[:h.Length], &h, span); err != nil {
 				return scanned{}, err
 			}
@@ -170,8 +180,8 @@ func isAborted(h *batch.Header, aborted []log.AbortedTxn) bool {
 	})
 }
 
-// mayHaveRules returns false if no record of the batch has a header for a delay, a priority or a
-// time to live. It does not decode the records.
+// mayHaveRules returns false if no record of the batch has a header for a delay, a priority, a
+// time to live or a recipient. It does not decode the records.
 func mayHaveRules(b batch.Batch, h *batch.Header) bool {
 	if h.Codec() != batch.CodecNone {
 		return true
@@ -183,7 +193,8 @@ func mayHaveRules(b batch.Batch, h *batch.Header) bool {
 		}
 		rest = rest[i:]
 		if bytes.HasPrefix(rest, []byte(delayPrefix)) || bytes.HasPrefix(rest, []byte(priority.Header)) ||
-			bytes.HasPrefix(rest, []byte(queueing.TTLHeader)) {
+			bytes.HasPrefix(rest, []byte(queueing.TTLHeader)) ||
+			bytes.HasPrefix(rest, []byte(queueing.RecipientHeader)) {
 			return true
 		}
 	}
@@ -205,6 +216,9 @@ func parseRecords(b batch.Batch, h *batch.Header, span readSpan) ([]share.Record
 	defer r.Close()
 	for !span.budget.isSpent() && r.Next() {
 		rec := r.Record()
+		if span.group != "" && !queueing.Reaches(span.queue, span.group, &rec) {
+			continue
+		}
 		found := share.Record{Offset: rec.Offset}
 		found.Unwanted = span.filter != nil && (span.marks || rec.Offset >= span.unread) && rec.Offset >= span.from &&
 			!span.budget.wants(span.filter, &rec)

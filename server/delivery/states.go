@@ -50,7 +50,7 @@ type listing struct {
 
 func (e *Engine) newListing(q queueing.StateQuery) (*listing, error) {
 	l := &listing{engine: e, only: q.Only}
-	l.span = e.findDelays(readSpan{to: e.Log.HighWatermark(), budget: newRequestBudget()})
+	l.span = e.findDelays(e.forGroup(readSpan{to: e.Log.HighWatermark(), budget: newRequestBudget()}, q.Group))
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch s, err := e.update(q.Group); {
@@ -60,7 +60,8 @@ func (e *Engine) newListing(q queueing.StateQuery) (*listing, error) {
 		return nil, err
 	default:
 		l.window, l.errors, l.unread = s.leader.Partition(), s.errors.snapshot(), s.index.Fed()
-		if l.span.filter, l.span.committed = s.filter, s.config.ReadCommitted; s.filter != nil || l.span.committed {
+		l.span.filter, l.span.committed = s.filter, s.config.ReadCommitted
+		if s.filter != nil || l.span.committed || s.index.HasUnwanted() {
 			l.unread = min(l.unread, l.window.End())
 		}
 	}
@@ -84,7 +85,7 @@ func (l *listing) list() {
 
 // listRun lists a run from l.next on. It returns false if the response ends within the run.
 func (l *listing) listRun(r share.Run) bool {
-	untouched := r.State == share.Available && r.Until == 0 && r.DeliveryCount == 0
+	untouched := r.State == share.Available && r.Until == 0 && r.DeliveryCount == 0 && !r.Promoted()
 	for last := min(r.Last, l.span.to-1); l.next <= last; {
 		if len(l.runs) >= maxListedRuns {
 			return false

@@ -118,17 +118,19 @@ func (l *Leader) deleteShareGroup(id string, done func(err *kerr.Error)) {
 			for _, topic := range sortedTopics(failed) {
 				err = failed[topic]
 			}
-			if err != nil {
+			// The progress is gone, so it is too late to refuse. A member that has joined meanwhile has
+			// begun the group anew.
+			if err != nil || len(g.members) > 0 {
 				done(err)
 				return
 			}
-			l.deleteShareGroup(id, done) // checks again, because a member may have joined
+			l.deleteShareGroup(id, done)
 		})
 	}
 }
 
 // DeleteQueueGroup deletes the share group with the name of a deleted queue, unless it has members or
-// the queue exists again. It is for queues that the broker deletes by itself.
+// the queue exists again.
 func (l *Leader) DeleteQueueGroup(queue string) {
 	if _, _, exists := l.env.Topics().ByName(queue); !exists && !l.metadataLags() {
 		l.deleteShareGroup(queue, func(*kerr.Error) {})

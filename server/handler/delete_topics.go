@@ -2,9 +2,14 @@ package handler
 
 import (
 	"context"
+	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
+	"balsa/protocol"
 	"balsa/server/cluster"
 )
 
@@ -14,6 +19,9 @@ const strictDeleteTopics = 5
 
 // deleteTopics answers DeleteTopics.
 func (b *Broker) deleteTopics(ctx context.Context, r *Request, req *kmsg.DeleteTopicsRequest) kmsg.Response {
+	if err := b.admitDeletedGroups(r, req); err != nil {
+		return refuseDeletion(req, errorCode(err), errorMessage(err))
+	}
 	m := b.mutations(r, req.Version >= strictDeleteTopics, false)
 	img := b.Metadata.Image()
 	limited := *req
@@ -50,6 +58,39 @@ func (b *Broker) deleteTopics(ctx context.Context, r *Request, req *kmsg.DeleteT
 	return resp
 }
 
+// admitDeletedGroups checks the rights for tagged.Groups: those that separate requests would need.
+func (b *Broker) admitDeletedGroups(r *Request, req *kmsg.DeleteTopicsRequest) error {
+	for i := range req.Topics {
+		named := queueing.ParseDeletedGroups(protocol.BytesTag(&req.Topics[i].UnknownTags, tagged.Groups))
+		for j, group := range slices.Concat(named.Own, named.Others) {
+			if err := b.admitDeletedGroup(r, group, j < len(named.Own)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (b *Broker) admitDeletedGroup(r *Request, group string, own bool) error {
+	needed := []kmsg.ACLOperation{kmsg.ACLOperationAlterConfigs}
+	if own {
+		needed = append(needed, kmsg.ACLOperationDelete)
+	}
+	for _, op := range needed {
+		if !r.Rights.Need(op, kmsg.ACLResourceTypeGroup, group) {
+			return kafkaErrorf(kerr.GroupAuthorizationFailed, "This needs %s on group %.250s.", op, group)
+		}
+	}
+	if !own || b.Owners == nil {
+		return nil
+	}
+	if refused := b.Owners.Rule().DeleteGroup(b.asOwner(r), group); refused != nil {
+		audit(r, refused)
+		return kafkaErrorf(kerr.TopicAuthorizationFailed, "%v", refused)
+	}
+	return nil
+}
+
 // deletedPartitions returns the number of partitions of a topic, by name or id.
 func deletedPartitions(img *cluster.Image, name *string, id cluster.TopicID) int {
 	t := img.TopicByClientID(id)
@@ -70,10 +111,15 @@ func (b *Broker) deleteAdmitted(
 	if err == nil {
 		return resp
 	}
-	resp = newResponse[*kmsg.DeleteTopicsResponse](req)
+	code, message := controlError(err)
+	return refuseDeletion(req, code, message)
+}
+
+func refuseDeletion(req *kmsg.DeleteTopicsRequest, code int16, message *string) *kmsg.DeleteTopicsResponse {
+	resp := newResponse[*kmsg.DeleteTopicsResponse](req)
 	resp.Topics = make([]kmsg.DeleteTopicsResponseTopic, 0, len(req.TopicNames)+len(req.Topics))
 	failed := kmsg.NewDeleteTopicsResponseTopic()
-	failed.ErrorCode, failed.ErrorMessage = controlError(err)
+	failed.ErrorCode, failed.ErrorMessage = code, message
 	for i := range req.TopicNames {
 		failed.Topic = &req.TopicNames[i]
 		resp.Topics = append(resp.Topics, failed)

@@ -43,6 +43,7 @@ func (b *Broker) describeCluster(ctx context.Context, r *Request, req *kmsg.Desc
 	if b.SQSPort != nil && b.SQSPort() != 0 && protocol.HasTag(&req.UnknownTags, protocol.TagWantSQSPort) {
 		protocol.SetCountTag(&resp.UnknownTags, protocol.TagSQSPort, int64(b.SQSPort()))
 	}
+	b.addOwned(ctx, r, &req.UnknownTags, resp)
 	b.addRouting(ctx, r, &req.UnknownTags, resp)
 	b.addActivity(ctx, r, &req.UnknownTags, resp)
 	for _, broker := range img.SortedBrokers() {

@@ -3,10 +3,13 @@ package handler
 import (
 	"context"
 	"encoding/json"
+	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/keylimit"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/cluster"
@@ -21,12 +24,18 @@ func (b *Broker) describeShareGroupOffsets(ctx context.Context, r *Request) Repl
 	if !ok {
 		return reply
 	}
-	configs := b.Metadata.Image().GroupConfigs
+	img := b.Metadata.Image()
 	for i := range resp.Groups {
 		g := &resp.Groups[i]
-		topic := configs[g.GroupID][cluster.ConfigDeadLetterTopic]
-		if topic != "" && g.ErrorCode == 0 && r.Rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic) {
-			g.UnknownTags.Set(protocol.TagDeadLetterTopic, []byte(topic))
+		topics := slices.DeleteFunc(b.Configs.DeadLetterTopics(img, g.GroupID), func(topic string) bool {
+			return !r.Rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
+		})
+		switch {
+		case len(topics) == 0 || g.ErrorCode != 0:
+		case img.GroupConfigs[g.GroupID][cluster.ConfigDeadLetterTopic] != "":
+			g.UnknownTags.Set(tagged.DeadLetterTopic, []byte(topics[0]))
+		default:
+			g.UnknownTags.Set(tagged.ExchangeTargets, []byte(strings.Join(topics, " ")))
 		}
 		for j := range g.Topics {
 			hideKeys(&g.Topics[j], r.Rights)

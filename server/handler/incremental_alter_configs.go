@@ -34,6 +34,9 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, r *Request, req *k
 			local = append(local, incrementalResponse(&asked, errorCode(err), errorMessage(err)))
 			continue
 		}
+		if expected := protocol.BytesTag(&asked.UnknownTags, tagged.Expected); expected != nil {
+			tags.Set(tagged.Expected, expected)
+		}
 		asked.UnknownTags = tags
 		replicated.Resources = append(replicated.Resources, asked)
 	}

@@ -105,6 +105,9 @@ func (b *Broker) markQueues(img *cluster.Image, req *kmsg.MetadataRequest, topic
 				if img.Gathers(*mt.Topic) {
 					mt.UnknownTags.Set(protocol.TagGather, nil)
 				}
+				if img.Placement(*mt.Topic).Keyless {
+					mt.UnknownTags.Set(tagged.GatherAll, nil)
+				}
 			}
 			protocol.SetCountTag(&mt.UnknownTags, protocol.TagIsQueue, isQueue)
 		}

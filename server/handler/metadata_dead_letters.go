@@ -16,12 +16,7 @@ import (
 // groups of all brokers to learn about one topic. The rights are those of TagDeadLetterTopic.
 func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataResponseTopic) {
 	img := b.Metadata.Image()
-	groups := map[string][]string{} // by dead-letter topic
-	for group, configs := range img.GroupConfigs {
-		if topic := configs[cluster.ConfigDeadLetterTopic]; topic != "" {
-			groups[topic] = append(groups[topic], group)
-		}
-	}
+	groups := b.Configs.DeadLetterSources(img)
 	for i := range topics {
 		if t := &topics[i]; t.ErrorCode == 0 {
 			t.UnknownTags.Set(tagged.Sources, b.deadLetterSources(img, rights, groups[*t.Topic]))

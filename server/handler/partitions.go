@@ -142,7 +142,7 @@ func (r localReplica) produceFrom(from sender, b batch.Batch, v *partition.Verif
 	if from.rights != nil {
 		mayWrite = from.mayWrite
 	}
-	a, err := r.ProduceFrom(from.clientID, b, v, mayWrite)
+	a, err := r.ProduceBy(partition.Sender{Client: from.clientID, MayWrite: mayWrite, OnFull: from.onFull}, b, v)
 	if err != nil {
 		return nil, err // not a nil *partition.Append in a non-nil interface
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/log/batch"
 	"balsa/protocol"
 	"balsa/server/access"
@@ -192,13 +194,26 @@ func (p *producing) propose(
 		}
 		verification = check.verification
 	}
-	return replica.produceFrom(sender{p.clientID, p.rights}, batch.Batch(rp.Records), verification)
+	from := sender{p.clientID, p.rights, onFull(&rp.UnknownTags)}
+	return replica.produceFrom(from, batch.Batch(rp.Records), verification)
 }
 
 // sender is the client that produces a batch.
 type sender struct {
 	clientID string
 	rights   *access.Rights // nil: the client may do everything
+	onFull   queueing.OnFull
+}
+
+// onFull reads the tagged fields of a batch. Only package queue asks for repeated records.
+func onFull(tags *kmsg.Tags) queueing.OnFull {
+	switch {
+	case protocol.HasTag(tags, tagged.LeaveRefused):
+		return queueing.LeaveRefused
+	case protocol.HasTag(tags, tagged.WantRepeated):
+		return queueing.NameRefused
+	}
+	return queueing.RefuseBatch
 }
 
 // mayWrite says whether the client may write to a topic that a record names.

@@ -12,6 +12,7 @@ import (
 
 	"balsa/internal/invariant"
 	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/protocol"
 	"balsa/server/access"
 	"balsa/server/cluster"
@@ -90,6 +91,9 @@ type acknowledging struct {
 	unseen        bool           // released records do not count as delivered
 	cancel        bool           // the records wait, and are not to be delivered; see protocol.TagCancel
 	purge         bool           // see protocol.TagPurge
+	running       bool           // see tagged.CancelRunning
+	promote       bool           // see tagged.Promote
+	keepReceipt   bool           // see tagged.KeepReceipt
 	keep          bool           // nobody waits for the outcome soon; see delivery.AcknowledgeArgs
 	workerError   string         // why the records are released or rejected
 	election      *electionWait
@@ -144,8 +148,8 @@ func (a *acknowledging) add(p *acknowledged, first, last int64, types []int8, ta
 	case len(types) != 1 && int64(len(types)-1) != last-first:
 		p.err = fmt.Errorf("%w: %d acknowledgement types for offsets %d to %d, want one or one for each", kerr.InvalidRequest, len(types), first, last)
 		return
-	case a.cancel && (n > 0 || first != last):
-		p.err = fmt.Errorf("%w: a request can cancel one record of a partition", kerr.InvalidRequest)
+	case (a.cancel || a.promote) && (n > 0 || first != last):
+		p.err = fmt.Errorf("%w: a request can cancel or promote one record of a partition", kerr.InvalidRequest)
 		return
 	case malformed != nil:
 		p.err = fmt.Errorf("%w: %w", kerr.InvalidRequest, malformed)
@@ -190,7 +194,7 @@ func (a *acknowledging) change(waiting context.Context, t *cluster.Topic, p *ack
 	p.replica = r
 	return r.ShareAcknowledge(delivery.AcknowledgeArgs{
 		Group: a.group, Member: a.member, Acks: p.acks, Lock: a.lock, Delay: a.delay, Keep: a.keep, Cancel: a.cancel,
-		Error: a.workerError, Purge: a.purge,
+		Error: a.workerError, Purge: a.purge, Running: a.running, Promote: a.promote, KeepReceipt: a.keepReceipt,
 	})
 }
 
@@ -255,13 +259,9 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 	}
 	a.workerError = queueing.WorkerError(string(protocol.BytesTag(&req.UnknownTags, protocol.TagWorkerError)))
 	a.unseen = protocol.HasTag(&req.UnknownTags, protocol.TagReturn)
-	if a.cancel = protocol.HasTag(&req.UnknownTags, protocol.TagCancel); a.cancel && b.Metadata.Image().Feature(cluster.FeatureQueue) < cluster.JobsLevel {
-		return nil, nil, fmt.Errorf("%w: cancelling needs level %d of %s", kerr.UnsupportedVersion, cluster.JobsLevel, cluster.FeatureQueue)
-	}
-	a.purge = protocol.HasTag(&req.UnknownTags, protocol.TagPurge)
-	if a.purge && b.Metadata.Image().Feature(cluster.FeatureQueue) < cluster.RoutingLevel {
-		return nil, nil, fmt.Errorf("%w: purging needs level %d of %s",
-			kerr.UnsupportedVersion, cluster.RoutingLevel, cluster.FeatureQueue)
+	a.keepReceipt = protocol.HasTag(&req.UnknownTags, tagged.KeepReceipt)
+	if err := a.readOperation(&req.UnknownTags); err != nil {
+		return nil, nil, err
 	}
 	for i := range req.Topics {
 		t := &req.Topics[i]
@@ -283,6 +283,22 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 	}
 	session, err := b.shareSessionCache.acknowledge(r.session, shareKey{a.group, a.member}, req.ShareSessionEpoch, named)
 	return a, session, err
+}
+
+// readOperation reads the tagged fields that ask for something else than acknowledgements.
+func (a *acknowledging) readOperation(tags *kmsg.Tags) (err error) {
+	has := func(tag uint32, what string, level int16) bool {
+		asked := protocol.HasTag(tags, tag)
+		if asked && a.broker.Metadata.Image().Feature(cluster.FeatureQueue) < level {
+			err = fmt.Errorf("%w: %s needs level %d of %s", kerr.UnsupportedVersion, what, level, cluster.FeatureQueue)
+		}
+		return asked
+	}
+	a.running = has(tagged.CancelRunning, "cancelling a running job", queueing.MarksLevel)
+	a.cancel = has(tagged.Cancel, "cancelling", cluster.JobsLevel) || a.running
+	a.promote = has(tagged.Promote, "promoting", queueing.MarksLevel)
+	a.purge = has(tagged.Purge, "purging", cluster.RoutingLevel)
+	return err
 }
 
 // answer fills in the outcome of each partition.

@@ -317,9 +317,19 @@ func (f *shareFetching) returnAcquired() {
 func (f *shareFetching) wanted(least int) delivery.AcquireArgs {
 	return delivery.AcquireArgs{
 		Group: f.group, Member: f.member, MaxRecords: int(f.req.MaxRecords) - f.records, BatchSize: max(int(f.req.BatchSize), 0),
-		RecordLimit: f.req.ShareAcquireMode == acquireRecords, KeyRecords: f.keyRecords, MaxBytes: f.maxBytes - f.bytes, MinOne: f.bytes == 0,
+		RecordLimit: f.limitsRecords(), KeyRecords: f.keyRecords, MaxBytes: f.maxBytes - f.bytes, MinOne: f.bytes == 0,
 		Others: f.records > 0, MinBytes: max(least-f.bytes, 0), Lock: f.lock, Memory: f.memory,
 	}
+}
+
+// defaultPollRecords is the default of max.poll.records in Kafka's clients.
+const defaultPollRecords = 500
+
+// limitsRecords says whether MaxRecords is exact. librdkafka lacks share.acquire.mode, so there a
+// lowered max.poll.records asks for that.
+func (f *shareFetching) limitsRecords() bool {
+	return f.req.ShareAcquireMode == acquireRecords ||
+		f.req.MaxRecords < defaultPollRecords && isLibrdkafka(f.request.session.Software())
 }
 
 // acquireFrom acquires records of one partition, within the rest of the request's limits. The first

@@ -83,7 +83,8 @@ func (s sheet) kafka(apis []handler.Traffic) {
 
 func (s sheet) amqp(messages map[string]int64, channels, consumers, blocked int) {
 	events := s.counter("amqp_messages_total", "Messages of AMQP clients: published, unroutable "+
-		"(returned or dropped), refused by a queue, delivered or acknowledged.", "event")
+		"(returned or dropped), dormant (withheld by such a binding), refused by a queue, "+
+		"delivered or acknowledged.", "event")
 	for event, n := range messages {
 		events(float64(n), event)
 	}

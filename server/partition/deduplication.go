@@ -10,19 +10,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/delivery"
 )
 
 // deduplication knows the messages that may be repeated while this replica leads
 // (queue.deduplication). A leader first reads their ids from the log, because they must be there
 // before it takes its first record: see keptForIDs.
 type deduplication struct {
-	term    raft.Leadership
-	content bool // queue.deduplication is content
+	delivery *delivery.Engine
+	term     raft.Leadership
+	content  bool // queue.deduplication is content
 	// untilDone means that queue.deduplication.until is done: the ids are in open, not in recent.
 	untilDone bool
 	memory    *bounds.Account // counts the ids in recent, open and proposed
@@ -100,6 +103,7 @@ func (p *Partition) beginReading(l raft.Leadership, c *cluster.TopicConfig) *ded
 		recent:    recentIDs{window: c.DeduplicationWindowMs, memory: p.accounts.ids},
 		memory:    p.accounts.ids,
 		untilDone: c.DeduplicateUntilDone, open: openIDs{done: p.isDone, memory: p.accounts.ids},
+		delivery: p.delivery,
 	}
 	d.deadline, d.cancel = context.WithTimeout(p.life, readyTimeout)
 	// If the configuration has changed within a term, records may be in flight.
@@ -274,7 +278,8 @@ func (d *deduplication) learn(b batch.Batch, h *batch.Header, from log.Offset) e
 	defer r.Close()
 	for r.Next() {
 		rec := r.Record()
-		if id := idOf(&rec, d.content); id != (recordID{}) && rec.Offset >= from {
+		id := idOf(&rec, d.content).forGroup(queueing.RecipientOf(d.delivery.Topic, &rec))
+		if id != (recordID{}) && rec.Offset >= from {
 			d.remember(id, storedRecord{rec.Offset, h.MaxTimestamp})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/archive/cache"
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/log"
 	"balsa/log/batch"
@@ -59,6 +60,7 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 		Policy: share.Policy{
 			LockMs: c.LockDuration.Milliseconds(), DeliveryLimit: c.DeliveryLimit, MaxLocks: c.MaxLocks,
 			Renew: c.Renew, Ordered: c.KeyOrder, KeepFirst: image.Feature(cluster.FeatureQueue) >= 2,
+			Marks: image.Feature(cluster.FeatureQueue) >= queueing.MarksLevel,
 		},
 		ReadCommitted:   c.ReadCommitted,
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,

@@ -149,7 +149,16 @@ func (w *Waiter) shareFetch() *delivery.WaitingFetch {
 
 // ProduceAs is ProduceFrom without the id of the client.
 //
-// Deprecated: use ProduceFrom.
+// Deprecated: use ProduceBy.
 func (p *Partition) ProduceAs(b batch.Batch, v *Verification, mayWrite func(topic string) bool) (*Append, error) {
 	return p.ProduceFrom("", b, v, mayWrite)
+}
+
+// ProduceFrom is ProduceBy.
+//
+// Deprecated: use ProduceBy.
+func (p *Partition) ProduceFrom(
+	client string, b batch.Batch, v *Verification, mayWrite func(topic string) bool,
+) (*Append, error) {
+	return p.ProduceBy(Sender{Client: client, MayWrite: mayWrite}, b, v)
 }

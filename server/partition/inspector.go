@@ -91,9 +91,10 @@ func (in *inspector) Record(index int32, key []byte) {
 		if in.homeOf(key) != in.partition {
 			in.misplaced.Keys++
 		}
-	case in.ids && in.hasID && in.idHome != in.partition, in.content && !in.hasID && in.partition != 0:
+	case in.partition == 0 && (in.keyless || in.content): // an id may be that of the content
+	case in.ids && in.hasID && in.idHome != in.partition, in.content && !in.hasID:
 		in.misplaced.IDs++
-	case in.keyless && in.partition != 0:
+	case in.keyless:
 		in.misplaced.Keyless++
 	}
 	in.headers = queueing.HeaderChecker{Now: in.now, Ranks: in.headers.Ranks}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"balsa/internal/keylimit"
-	"balsa/internal/rules/schedule"
+	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/server/cluster"
 )
@@ -36,7 +36,7 @@ func (r *placement) homeOf(key []byte) int32 {
 	if len(key) >= batch.MaxInspected {
 		return r.partition
 	}
-	return schedule.PartitionOf(key, r.partitions)
+	return queueing.PartitionOf(key, r.partitions)
 }
 
 // homeOfID is homeOf for a deduplication id. A record with an empty one has no duplicates.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
@@ -53,18 +54,22 @@ type Produced struct {
 // INVALID_TIMESTAMP, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
 // KAFKA_STORAGE_ERROR, and POLICY_VIOLATION at a limit of package bounds or from a full queue.
 func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
-	return p.ProduceFrom("", b, v, nil)
+	return p.ProduceBy(Sender{}, b, v)
 }
 
-// ProduceFrom is Produce for a client that may write only to some topics. It marks the records that
-// pose as dead letters of other topics. If mayWrite is nil, the client may write to all. client is
-// its id, for warnings about its records.
-func (p *Partition) ProduceFrom(
-	client string, b batch.Batch, v *Verification, mayWrite func(topic string) bool,
-) (*Append, error) {
-	bytes := largestBatch(p.config.Load())
+// Sender describes the client that produces a batch.
+type Sender struct {
+	Client   string                  // its id, for warnings about its records
+	MayWrite func(topic string) bool // nil: it may write to all topics
+	OnFull   queueing.OnFull
+}
+
+// ProduceBy is Produce for a client. It marks the records that pose as dead letters of topics to
+// which the client may not write.
+func (p *Partition) ProduceBy(from Sender, b batch.Batch, v *Verification) (*Append, error) {
 	return p.produce(b, v, produceOptions{
-		minSpace: raft.SpaceAmple, maxBytes: bytes, mayWrite: mayWrite, client: client,
+		minSpace: raft.SpaceAmple, maxBytes: largestBatch(p.config.Load()),
+		mayWrite: from.MayWrite, client: from.Client, onFull: from.OnFull,
 	})
 }
 
@@ -93,6 +98,7 @@ type produceOptions struct {
 	// mayWrite says to which topics the client may write; nil: to all.
 	mayWrite func(topic string) bool
 	client   string // its id
+	onFull   queueing.OnFull
 	// inspector is nil for dead letters and ticks: nobody could correct their headers.
 	inspector *inspector
 }

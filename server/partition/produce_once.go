@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
 )
@@ -29,17 +30,17 @@ func (p *Partition) produceOnce(b batch.Batch, h batch.Header, opts produceOptio
 	if err != nil {
 		return nil, err
 	}
-	ids, err := d.identify(b, &h)
+	all, err := d.identify(b, &h)
 	if err != nil {
 		return nil, err
 	}
 	if d.untilDone {
-		p.freeRefusedIDs(d, ids)
+		p.freeRefusedIDs(d, all.ids)
 	}
 	ctx, cancel := context.WithTimeout(p.life, readyTimeout)
 	defer cancel()
 	for {
-		a, original, err := p.produceNew(d, b, h, ids, opts)
+		a, original, err := p.produceNew(d, b, h, all, opts)
 		if original == nil {
 			return a, err
 		}
@@ -72,22 +73,37 @@ func (p *Partition) freeRefusedIDs(d *deduplication, ids []recordID) {
 	}
 }
 
-// identify returns the id of each record of a batch.
-func (d *deduplication) identify(b batch.Batch, h *batch.Header) ([]recordID, error) {
-	ids := make([]recordID, 0, h.Count)
+// identities are the ids of a batch's records.
+type identities struct {
+	ids       []recordID
+	addressed map[int]addressedID // by index: the records that only one group gets
+}
+
+// addressedID is the recipient of a record, and the id that the record would have without one.
+type addressedID struct {
+	id    recordID
+	group string
+}
+
+func (d *deduplication) identify(b batch.Batch, h *batch.Header) (identities, error) {
+	all := identities{make([]recordID, 0, h.Count), map[int]addressedID{}}
 	r := b.Records(batch.DefaultMaxInflate)
 	defer r.Close()
 	for r.Next() {
 		rec := r.Record()
-		ids = append(ids, idOf(&rec, d.content))
+		id, group := idOf(&rec, d.content), queueing.RecipientOf(d.delivery.Topic, &rec)
+		if group != "" {
+			all.addressed[len(all.ids)] = addressedID{id, group}
+		}
+		all.ids = append(all.ids, id.forGroup(group))
 	}
-	return ids, r.Err()
+	return all, r.Err()
 }
 
 // produceNew proposes the records of a batch that are new. If one repeats a record in flight, it
 // returns the batch of that one, and must be called again when its outcome is known.
 func (p *Partition) produceNew(
-	d *deduplication, b batch.Batch, h batch.Header, ids []recordID, opts produceOptions,
+	d *deduplication, b batch.Batch, h batch.Header, all identities, opts produceOptions,
 ) (a, original *Append, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,10 +116,10 @@ func (p *Partition) produceNew(
 	}
 	d.applySettled()
 	d.expire(p.now())
-	d.open.prune(2 * len(ids)) // faster than ids are added
+	d.open.prune(2 * len(all.ids)) // faster than ids are added
 	var found duplicates
 	if !opts.fromBroker {
-		if found, original = d.find(ids, p.logStartOffset(), h.MaxTimestamp); original != nil {
+		if found, original = d.find(all, p.logStartOffset(), h.MaxTimestamp); original != nil {
 			return nil, original, nil
 		}
 	}
@@ -132,7 +148,7 @@ func (p *Partition) produceNew(
 		return nil, nil, err
 	}
 	if p.propose(g, l, a); !a.proposal.Failed() {
-		d.propose(a, ids, &found)
+		d.propose(a, all.ids, &found)
 	}
 	return a, nil, nil
 }
@@ -197,7 +213,8 @@ func (r *duplicates) list(base log.Offset) []Repeated {
 // find looks for the originals of records. Those before the log start do not count: somebody has
 // deleted them, because a queue deletes nothing within the window by itself. If an original is in
 // flight, find returns its batch.
-func (d *deduplication) find(ids []recordID, start log.Offset, now int64) (found duplicates, inFlight *Append) {
+func (d *deduplication) find(all identities, start log.Offset, now int64) (found duplicates, inFlight *Append) {
+	ids := all.ids
 	found.originals = make([]originalRecord, len(ids))
 	seen := make(map[recordID]int, len(ids)) // the first record of this batch with an id
 	for i, id := range ids {
@@ -220,6 +237,10 @@ func (d *deduplication) find(ids []recordID, start log.Offset, now int64) (found
 			if d.untilDone {
 				ok = !d.open.done(stored.offset)
 			}
+		}
+		if to, addressed := all.addressed[i]; addressed && !ok && d.untilDone {
+			stored, ok = d.open.find(to.id)
+			ok = ok && d.delivery.Needs(to.group, stored.offset)
 		}
 		if !ok || stored.offset < start {
 			found.newIDs++

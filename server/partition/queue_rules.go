@@ -2,10 +2,12 @@ package partition
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/human"
 	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
@@ -36,15 +38,38 @@ func (p *Partition) queueRules(image *cluster.Image) queueing.Rules {
 	return rules
 }
 
-// fullError refuses a batch, and names the records that the queue has no room for.
+// fullError refuses a batch that the queue has no room for.
 type fullError struct {
-	records RecordErrors
+	cause   error
 	batch   batch.Batch
-	refused []queueing.Refusal
+	letters []queueing.Refusal // the records that get dead letters
 }
 
-func (e *fullError) Error() string { return e.records.Error() }
-func (e *fullError) Unwrap() error { return &e.records }
+func (e *fullError) Error() string { return e.cause.Error() }
+func (e *fullError) Unwrap() error { return e.cause }
+
+func newFullError(a *Append, refused []queueing.Refusal, overflow string, sender queueing.OnFull) *fullError {
+	full := &fullError{batch: a.batch}
+	if sender == queueing.RefuseBatch { // librdkafka would report named records as INVALID_RECORD
+		full.cause = fmt.Errorf("%w: %s, so a batch of %s is refused",
+			kerr.PolicyViolation, queueing.OverflowReason, human.Plural(int64(a.header.Count), "message"))
+		groups := refused[0].Groups
+		refused = make([]queueing.Refusal, a.header.LastOffsetDelta+1)
+		for i := range refused {
+			refused[i] = queueing.Refusal{Index: int32(i), Groups: groups}
+		}
+	} else {
+		records := &RecordErrors{Cause: kerr.PolicyViolation, total: len(refused), count: a.header.Count}
+		for _, r := range refused {
+			records.Records = append(records.Records, RecordError{r.Index, queueing.OverflowReason})
+		}
+		full.cause = records
+	}
+	if overflow == queueing.RejectPublishDLX {
+		full.letters = refused
+	}
+	return full
+}
 
 // admitToQueue refuses a batch if the queue is full. It follows admitBatch, so the retry of a stored
 // batch is never refused. The caller holds p.mu, and proposes the batch next.
@@ -59,13 +84,12 @@ func (p *Partition) admitToQueue(a *Append, opts produceOptions) error {
 	if opts.fromBroker {
 		most = 0
 	}
+	if opts.onFull == queueing.LeaveRefused {
+		rules.Overflow = queueing.RejectPublish
+	}
 	refused, err := p.delivery.Admit(a.batch, p.next, rules, most)
 	if len(refused) > 0 {
-		records := RecordErrors{Cause: kerr.PolicyViolation, total: len(refused), count: a.header.Count}
-		for _, r := range refused {
-			records.Records = append(records.Records, RecordError{r.Index, queueing.OverflowReason})
-		}
-		err = &fullError{records, a.batch, refused}
+		err = newFullError(a, refused, rules.Overflow, opts.onFull)
 	}
 	if err != nil {
 		m, id := p.machine, a.header.ProducerID
@@ -83,12 +107,12 @@ func (p *Partition) refuseFull(g *raft.Group, l raft.Leadership, full *fullError
 		return err
 	}
 	p.warn("a full queue refuses messages: add workers, or raise queue.max.messages or queue.max.bytes")
-	if p.config.Load().Overflow != queueing.RejectPublishDLX {
+	if len(full.letters) == 0 {
 		return full
 	}
 	ctx, cancel := context.WithTimeout(p.life, readyTimeout)
 	defer cancel()
-	if err := p.delivery.DeadLetterRefused(ctx, full.batch, full.refused); err != nil {
+	if err := p.delivery.DeadLetterRefused(ctx, full.batch, full.letters); err != nil {
 		p.warn("cannot write dead letters for the messages that a full queue has refused", "err", err)
 	}
 	return full

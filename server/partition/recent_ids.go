@@ -2,10 +2,10 @@ package partition
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 
 	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
 )
@@ -33,8 +33,16 @@ func idOf(r *batch.Record, content bool) recordID {
 	if !content {
 		return recordID{}
 	}
-	sum := sha256.Sum256(r.Value)
-	return digest(hex.AppendEncode(nil, sum[:]))
+	return digest(queueing.ContentID(r.Value))
+}
+
+// forGroup returns the id of a record that only one group gets. It must not stand in for a record
+// that other groups need. With an empty group, the id stays.
+func (id recordID) forGroup(group string) recordID {
+	if group == "" || id == (recordID{}) {
+		return id
+	}
+	return digest(append(id[:], group...))
 }
 
 func digest(id []byte) recordID {

@@ -74,7 +74,13 @@ func (p *Partition) reclaimState() reclaimState {
 }
 
 // mayReclaim says whether this replica may have something to reclaim.
-func (p *Partition) mayReclaim() bool { return p.IsQueue() && p.reclaimState().To > p.logStartOffset() }
+func (p *Partition) mayReclaim() bool {
+	return p.IsQueue() && p.reclaimState().applies(p.logStartOffset())
+}
+
+// applies says whether the log start offset has not passed the limit. A limit at the log start frees
+// the deleted records in the first segment.
+func (s reclaimState) applies(logStart log.Offset) bool { return s.To > 0 && s.To >= logStart }
 
 // reclaimArgs returns the arguments for the log. The finished records are looked up anew for each
 // rewrite, because a new group or a lower limit may have come since.

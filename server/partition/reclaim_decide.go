@@ -30,6 +30,8 @@ type reclaimDecider struct {
 	// reach is delivery.Windows.Reach at the time since. The groups have not passed it yet.
 	reach     log.Offset
 	since     time.Time
+	start     log.Offset // the log start offset, since the time moved
+	moved     time.Time
 	raised    time.Time
 	passed    time.Time // of the last call of PassStalled
 	proposal  *raft.Proposal
@@ -55,8 +57,9 @@ func (p *Partition) leastReclaim() int64 {
 	return logConfig(*p.config.Load(), p.queueSegment).SegmentBytes / reclaimParts
 }
 
-// isHeld says whether unfinished records have held back the log start for reclaimPause. That never
-// happens in a queue that is drained in order, so such a queue rewrites nothing.
+// isHeld says whether unfinished records have held back the log start for reclaimPause. Finished
+// records lie behind them, or before them in the same segment. Neither happens in a queue that is
+// drained steadily and in order, so such a queue rewrites nothing.
 func (p *Partition) isHeld() bool {
 	d, now := &p.reclaimer, p.now()
 	d.mu.Lock()
@@ -69,7 +72,12 @@ func (p *Partition) isHeld() bool {
 	if w.Start >= d.reach || w.Reach == 0 {
 		d.reach, d.since = w.Reach, now
 	}
-	return d.reach > w.Start && hasLasted(d.since, now)
+	start := p.logStartOffset()
+	if start != d.start || start == p.highWatermark() {
+		d.start, d.moved = start, now
+	}
+	return d.reach > w.Start && hasLasted(d.since, now) ||
+		hasLasted(d.moved, now) && p.bytesBetween(0, start) >= p.leastReclaim()
 }
 
 // hasLasted says whether reclaimPause has passed since a time, or the clock was set back by that much.
@@ -86,12 +94,16 @@ func (p *Partition) decideReclaim(g *raft.Group, epoch log.Epoch, limit log.Offs
 	}
 	last, start, w := p.reclaimState(), p.logStartOffset(), p.delivery.Windows()
 	next := reclaimEntry{To: limit, Restated: max(d.restated, last.Restated), Dormant: w.Dormant}
+	var freed log.Offset // the replicas are already freeing the records below it
+	if last.applies(start) {
+		freed = last.To
+	}
 	switch {
 	case last.To > start && (limit < last.To || !slices.Equal(w.Dormant, last.Dormant)):
 		next.To = min(limit, last.To)
-	case !held || limit <= start || !hasLasted(d.raised, now) || p.startRestating(g, &w, next.Restated):
+	case !held || limit < start || !hasLasted(d.raised, now) || p.startRestating(g, &w, next.Restated):
 		return
-	case next.Restated == last.Restated && p.bytesBetween(max(last.To, start), limit) < p.leastReclaim():
+	case next.Restated == last.Restated && p.bytesBetween(freed, limit) < p.leastReclaim():
 		return
 	default:
 		d.raised = now
@@ -153,8 +165,7 @@ func (p *Partition) awaitRestating() {
 // tendReclaim wakes the cleaner, because records may have been finished since it last looked. If the
 // topic is no queue any more, its leader takes back the limit.
 func (p *Partition) tendReclaim() {
-	last := p.reclaimState()
-	if last.To <= p.logStartOffset() {
+	if !p.reclaimState().applies(p.logStartOffset()) {
 		return
 	}
 	if p.IsQueue() {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"balsa/internal/rules/queueing"
 )
 
 var (
@@ -46,6 +48,8 @@ type AcknowledgeArgs struct {
 	LockMs  int64 // for renewed records; 0: Policy.LockMs
 	DelayMs int64 // released records become available after this time
 	Acks    []Ack // ascending, without overlap
+	// KeepReceipt makes a release count as the end of the lock, so the record can still be accepted.
+	KeepReceipt bool
 }
 
 // Acknowledge applies a member's acknowledgements: all of them, or none and an error that wraps
@@ -58,10 +62,10 @@ type AcknowledgeArgs struct {
 // Unlike in Kafka, a record that was given up lately can be neither accepted nor released: the
 // member must learn that its work came too late.
 //
-// An acknowledgement with a Delivery is refused once the record has been delivered again. Until then
-// it can accept a record whose lock has ended, because no other member has seen it since. In an
-// ordered group it cannot, so that the member learns that it has lost the key, as in SQS. It also
-// cannot accept a record that a reset has brought back: its count may be from before the reset.
+// An acknowledgement with a Delivery is refused once the record has been released or delivered again.
+// Until then it can accept a record whose lock has ended, because no other member has seen it since.
+// In an ordered group it cannot, so that the member learns that it has lost the key, as in SQS. It
+// also cannot accept a record that a reset has brought back: its count may be from before the reset.
 // Accepting a record twice succeeds and changes nothing.
 func (l *Leader) Acknowledge(args AcknowledgeArgs) (Change, error) {
 	d := decision{Leader: l}
@@ -163,6 +167,9 @@ func (d *decision) holds(args AcknowledgeArgs, ack Ack) error {
 		if r.First > ack.Last {
 			break
 		}
+		if ack.Delivery != 0 && ack.Delivery == r.DeliveryCount && r.isSpent() {
+			return fmt.Errorf("%w: offset %d %s", ErrInvalidRecordState, max(r.First, ack.First), queueing.SpentReason)
+		}
 		if !args.permits(ack, r, max(r.First, ack.First) < d.p.past.repeatedBelow) {
 			return fmt.Errorf("%w: the member does not hold offset %d", ErrInvalidRecordState, max(r.First, ack.First))
 		}
@@ -205,6 +212,9 @@ func (d *decision) acknowledge(args AcknowledgeArgs, first, last Offset, t AckTy
 				until = args.Now + args.DelayMs
 			}
 			r = r.released(args.Policy, until)
+			if args.Policy.Marks && !args.KeepReceipt {
+				r.marks |= spent
+			}
 		case Return:
 			r.State, r.DeliveryCount, r.Until = Available, r.DeliveryCount-1, 0
 			if r.exhausted(args.Policy) { // the limit was lowered meanwhile

@@ -70,7 +70,7 @@ func stateBit(r Run) uint8 {
 const (
 	packedState  = 0x07
 	packedLength = 0x08 // it has more than one offset
-	packedCount  = 0x10 // DeliveryCount, and Reason above it
+	packedCount  = 0x10 // the marks, then DeliveryCount and Reason above them
 	packedUntil  = 0x20
 	packedFirst  = 0x40
 	packedMember = 0x80 // another one than that of the last Acquired run
@@ -103,8 +103,9 @@ func pack(runs []Run) chunkAt {
 		if r.Last > r.First {
 			b, flags = binary.AppendUvarint(b, uint64(r.Last-r.First)), flags|packedLength
 		}
-		if r.DeliveryCount != 0 || r.Reason != 0 {
-			b, flags = binary.AppendUvarint(b, uint64(uint16(r.DeliveryCount))|uint64(r.Reason)<<16), flags|packedCount
+		if r.DeliveryCount != 0 || r.Reason != 0 || r.marks != 0 {
+			count := uint64(uint16(r.DeliveryCount)) | uint64(r.Reason)<<16
+			b, flags = binary.AppendUvarint(b, count<<markBits|uint64(r.marks)), flags|packedCount
 		}
 		if r.Until != 0 {
 			if distance := r.Until - before.Until; isWide(r, distance) {
@@ -181,6 +182,7 @@ func (u *unpacker) read(r *Run) bool {
 	}
 	if flags&packedCount != 0 {
 		v := u.uvarint()
+		r.marks, v = marks(v)&allMarks, v>>markBits
 		r.DeliveryCount, r.Reason = int16(v), Reason(v>>16)
 	}
 	if flags&packedUntil != 0 {

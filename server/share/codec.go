@@ -21,7 +21,7 @@ const (
 //
 //   - a varint: the distance from the end of the previous run, or from Start
 //   - a uvarint: its length minus one
-//   - a byte: State and flags
+//   - a byte: State, marks and flags
 //   - the fields that the State uses
 //
 // Times are varints relative to the previous time, because many are close together. A member is a
@@ -31,6 +31,7 @@ const (
 const (
 	flagDelayed = 0x80 // an Available run has a time
 	flagFirst   = 0x40 // the run has a FirstSecond
+	markShift   = 3    // the marks lie between State and flags; they need level 6 of queue.version
 	runBytes    = 3    // smallest size of an encoded run
 	maxOffset   = math.MaxInt64 >> 1
 )
@@ -165,7 +166,7 @@ func (e *runEncoder) run(r Run) {
 	e.Varint(int64(r.First - e.next))
 	e.Uvarint(uint64(r.Last - r.First))
 	e.next = r.Last + 1
-	flags := byte(r.State)
+	flags := byte(r.State) | byte(r.marks)<<markShift
 	if r.FirstSecond != 0 {
 		flags |= flagFirst
 	}
@@ -189,7 +190,7 @@ func (e *runEncoder) run(r Run) {
 		e.Uvarint(uint64(r.DeliveryCount))
 		e.U8(byte(r.Reason))
 	default:
-		e.U8(byte(r.State))
+		e.U8(flags &^ flagFirst)
 	}
 	if r.FirstSecond != 0 {
 		e.Varint(int64(r.FirstSecond) - e.first)
@@ -267,9 +268,9 @@ func (d *runDecoder) run() Run {
 	r := Run{First: Offset(first), Last: Offset(d.within(last, 0))}
 	d.next = r.Last + 1
 	flags := d.U8()
-	r.State = State(flags &^ (flagDelayed | flagFirst))
+	r.State, r.marks = State(flags&(1<<markShift-1)), marks(flags>>markShift)&allMarks
 	switch {
-	case r.State > Archived, flags&flagDelayed != 0 && r.State != Available:
+	case r.State > Archived, flags&flagDelayed != 0 && r.State != Available, r.marks != 0 && r != r.normalized():
 		d.Fail(fmt.Errorf("unknown state %#x", flags))
 	case r.State == Available:
 		r.DeliveryCount = d.count()

@@ -24,7 +24,9 @@
 //
 //	Take                   from Available to Acquired, until the lock ends
 //	Delay                  Available from a later time on
-//	Skip                   from Available to Archived: cancelled, unwanted, or no record at all
+//	Skip                   from Available to Archived: purged, unwanted, or no record at all
+//	Cancel                 to Archived; from Acquired only when the member does not accept it
+//	Promote                Available at once
 //	Acknowledge            from Acquired to Acknowledged; or it is released, or given up
 //	Tick, ReleaseMember    from Acquired: released, because the lock or the session has ended
 //	ExpireBelow            from Available: given up at the end of its retention

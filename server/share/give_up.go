@@ -93,7 +93,7 @@ func (l *Leader) ExpireBelow(to Offset, policy Policy, exempt ...Record) Change 
 }
 
 // ExpireDueBelow is ExpireBelow, and also keeps the records that wait in the window for the end of their
-// first delay.
+// first delay. A promoted record counts as one of these.
 func (l *Leader) ExpireDueBelow(to Offset, policy Policy, exempt []Record) Change {
 	return l.expireBelow(to, policy, exempt, hasReady|1<<Available)
 }
@@ -109,7 +109,9 @@ func (l *Leader) expireBelow(to Offset, policy Policy, exempt []Record, states u
 		}
 		switch r = r.withRange(r.First, min(r.Last, to-1)); r.State {
 		case Available:
-			expired = appendWithout(expired, r, exempt)
+			if !r.Promoted() || states&hasNotDue != 0 {
+				expired = appendWithout(expired, r, exempt)
+			}
 		case Acquired:
 			l.addOverdue(r, exempt)
 		default:

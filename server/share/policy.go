@@ -20,4 +20,5 @@ type Policy struct {
 	Renew       bool // share.renew.acknowledge.enable
 	Ordered     bool // share.ordering=key
 	KeepFirst   bool // all brokers can read Run.FirstSecond, so it is kept
+	Marks       bool // all brokers can read that a record is cancelled or promoted, or its receipt spent
 }

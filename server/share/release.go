@@ -70,7 +70,7 @@ func (r Run) released(policy Policy, until int64) Run {
 	if r.exhausted(policy) {
 		return r.givenUp(policy, DeliveryLimit)
 	}
-	r.State, r.Until = Available, until
+	r.State, r.Until, r.marks = Available, until, r.marks&^spent
 	return r.normalized()
 }
 

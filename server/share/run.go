@@ -96,6 +96,8 @@ type Run struct {
 	FirstSecond uint32
 	Member      string // of Acquired: the holder of the lock
 	Until       int64  // of Acquired: end of the lock; of Available: earliest time of delivery, 0: now
+
+	marks marks
 }
 
 // Len returns the number of offsets.
@@ -117,9 +119,15 @@ func (r Run) withRange(first, last Offset) Run {
 func (r Run) sameState(other Run) bool { return r.withRange(0, 0) == other.withRange(0, 0) }
 
 // normalized clears the fields that the run's state does not use, so that runs of the same state
-// are equal.
+// are equal. It discards a cancelled run that no member holds or has accepted.
 func (r Run) normalized() Run {
+	if r.Cancelled() && r.State != Acquired && r.State != Acknowledged {
+		return CancelledRun(Range{r.First, r.Last})
+	}
 	n := Run{First: r.First, Last: r.Last, State: r.State}
+	if r.undecided() {
+		n.marks = r.marks
+	}
 	if r.undecided() && r.DeliveryCount > 0 {
 		n.FirstSecond = r.FirstSecond
 	}

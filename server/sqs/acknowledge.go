@@ -45,7 +45,7 @@ func (c *call) acknowledge(ctx context.Context, url string, decisions []decision
 			refused[i] = wire.InvalidParameterValue.With("Value %d for parameter VisibilityTimeout is invalid. Reason: VisibilityTimeout must be an integer between 0 and %d.", *d.seconds, maxVisibility)
 			continue
 		case *d.seconds == 0:
-			do.kind = queue.Release
+			do.kind = queue.Unlock // in SQS, the latest receipt can always delete its message
 		default:
 			do = action{queue.Renew, time.Duration(*d.seconds) * time.Second}
 		}

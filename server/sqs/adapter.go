@@ -3,20 +3,17 @@ package sqs
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/extension"
 	"balsa/protocol/queue"
-	"balsa/server/sqs/wire"
 )
 
 // completeQueues is Queues with the methods that the released interface lacks.
 type completeQueues interface {
 	Queues
 	extension.QueueDescriber[queue.Stored]
-	extension.DelayChecker
 }
 
 var _ completeQueues = (*queue.Pool)(nil)
@@ -26,22 +23,13 @@ func adaptQueues(q Queues) completeQueues {
 	if complete, ok := q.(completeQueues); ok {
 		return complete
 	}
-	adapted := struct {
+	return struct {
 		Queues
-		extension.QueueDescriber[queue.Stored]
-		extension.DelayChecker
-	}{q, refusing{}, refusing{}}
-	if describer, ok := q.(extension.QueueDescriber[queue.Stored]); ok {
-		adapted.QueueDescriber = describer
-	}
-	if checker, ok := q.(extension.DelayChecker); ok {
-		adapted.DelayChecker = checker
-	}
-	return adapted
+		refusing
+	}{Queues: q}
 }
 
-// refusing gives no attributes to a caller that may only describe the topic, and allows no delay
-// above queue.MaxDelay.
+// refusing gives no attributes to a caller that may only describe the topic.
 type refusing struct{}
 
 func (refusing) Exists(_ context.Context, name string) error {
@@ -50,11 +38,4 @@ func (refusing) Exists(_ context.Context, name string) error {
 
 func (refusing) Stored(_ context.Context, name string) ([]queue.Stored, error) {
 	return nil, fmt.Errorf("count the messages of queue %s: %w", name, kerr.GroupAuthorizationFailed)
-}
-
-func (refusing) CheckDelay(_ context.Context, d time.Duration) error {
-	if d > queue.MaxDelay {
-		return wire.InvalidParameterValue.With("A message can be held back for 12 hours at most.")
-	}
-	return nil
 }

@@ -177,9 +177,6 @@ func (c change) withDefaults() change {
 		}
 	}
 	all.Group[queue.ConfigMaxInFlight] = "120000"
-	if c.fifo {
-		all.Topic[queue.ConfigDeduplication], all.Group[queue.ConfigOrdering] = queue.DeduplicateID, "key"
-	}
 	maps.Copy(all.Topic, c.Topic)
 	maps.DeleteFunc(all.Topic, func(_, value string) bool { return value == "" })
 	maps.Copy(all.Group, c.Group)

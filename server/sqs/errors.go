@@ -35,6 +35,9 @@ func refusal(err error) *wire.Error {
 	if errors.Is(err, queue.ErrBusy) {
 		return wire.RequestThrottled.With("This node is at a limit: %v. Spread the workers over more nodes.", err)
 	}
+	if _, low := errors.AsType[*queue.LevelError](err); low {
+		return wire.InvalidParameterValue.With("The delay of the message is too long: %v.", err)
+	}
 	var code *kerr.Error
 	errors.As(err, &code)
 	if isOldBroker(err, code) {
@@ -48,6 +51,8 @@ func refusal(err error) *wire.Error {
 		return wire.AccessDenied.With("Access to the resource is denied by the ACLs of the cluster: %v", err)
 	case kerr.InvalidTopicException, kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidReplicationFactor, kerr.InvalidPartitions:
 		return wire.InvalidParameterValue.With("%v", err)
+	case kerr.InvalidRecord:
+		return wire.InvalidParameterValue.With("The queue refuses the message: %v", err)
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge:
 		return wire.InvalidParameterValue.With("One or more parameters are invalid. Reason: the message is longer than max.message.bytes of the queue's topic.")
 	}

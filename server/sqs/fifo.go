@@ -1,23 +1,22 @@
 package sqs
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/sqs/wire"
 )
 
 // fifoSuffix ends the names of FIFO queues.
-const fifoSuffix = ".fifo"
+const fifoSuffix = queueing.FifoSuffix
 
 // IsFifo says whether clients of SQS use a queue as a FIFO queue. As in SQS, its name decides.
-func IsFifo(name string) bool { return strings.HasSuffix(name, fifoSuffix) }
+func IsFifo(name string) bool { return queueing.IsFifo(name) }
 
 // Names of the attributes that only FIFO queues have.
 const (
@@ -110,8 +109,7 @@ func (t *topic) checkKind(m *outgoing) *wire.Error {
 func (t *topic) deduplicationID(m *outgoing) kgo.RecordHeader {
 	id := m.MessageDeduplicationId
 	if id == "" {
-		sum := sha256.Sum256([]byte(m.MessageBody))
-		id = hex.EncodeToString(sum[:])
+		id = string(queueing.ContentID([]byte(m.MessageBody)))
 	}
 	if t.extras.attribute(attrScope) == scopeGroup {
 		id = m.MessageGroupId + " " + id

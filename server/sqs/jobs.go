@@ -2,15 +2,12 @@ package sqs
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/keylimit"
 	"balsa/internal/priority"
@@ -115,20 +112,6 @@ func addOwn(attributes map[string]string, s queue.Settings, names []string) {
 	}
 }
 
-// configureNewGroup sets the configs for the group of a queue that is being created. As in SQS, a
-// standard queue is fair. If brokers of an earlier release do not allow that, it does without.
-func (c *call) configureNewGroup(ctx context.Context, name string, all change) error {
-	if _, chosen := all.Group[keylimit.ConfigFair]; !chosen && !all.fifo {
-		fair := maps.Clone(all.Group)
-		fair[keylimit.ConfigFair] = "true"
-		err := c.queues.Configure(ctx, name, queue.Settings{Group: fair})
-		if code, _ := errors.AsType[*kerr.Error](err); !isOldBroker(err, code) {
-			return err
-		}
-	}
-	return c.queues.Configure(ctx, name, queue.Settings{Group: all.Group})
-}
-
 // Message attributes that hold a message back. ReceiveMessage does not return them.
 const (
 	delayAttribute     = queueing.DelayHeader
@@ -140,71 +123,31 @@ func isTiming(attribute string) bool {
 	return attribute == delayAttribute || attribute == deliverAtAttribute || attribute == queueing.TTLHeader
 }
 
-// checkTTL checks the attribute with a message's time to live.
-func checkTTL(m *outgoing) *wire.Error {
-	a, ok := m.MessageAttributes[queueing.TTLHeader]
-	if !ok {
-		return nil
+// checkJobAttributes checks the attributes that ask for a delay, a priority or a time to live. delayed
+// says whether one of them is a delay.
+func (t *topic) checkJobAttributes(m *outgoing, now time.Time) (delayed bool, _ *wire.Error) {
+	invalid := wire.InvalidParameterValue
+	var headers []kgo.RecordHeader
+	for _, name := range []string{delayAttribute, deliverAtAttribute, priority.Header, queueing.TTLHeader} {
+		a, ok := m.MessageAttributes[name]
+		delays := name == delayAttribute || name == deliverAtAttribute
+		switch {
+		case !ok:
+			continue
+		case t.fifo && name != queueing.TTLHeader:
+			return false, invalid.With("Message attribute %s is not for FIFO queues: they keep the order.", name)
+		case delays && (delayed || m.DelaySeconds != nil && *m.DelaySeconds != 0):
+			return false, invalid.With("A message can have only one of DelaySeconds, %s and %s.",
+				delayAttribute, deliverAtAttribute)
+		case delays && strings.HasPrefix(strings.TrimSpace(a.StringValue), "-"): // as for DelaySeconds
+			return false, invalid.With("Message attribute %s cannot be negative: "+
+				"want a whole number of milliseconds, not %.40q.", name, a.StringValue)
+		}
+		delayed = delayed || delays
+		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(a.StringValue)})
 	}
-	if err := new(queueing.HeaderChecker).AddTyped(queueing.TTLHeader, a.StringValue); err != nil {
-		return wire.InvalidParameterValue.With("A message attribute is invalid: %v.", err)
+	if err := queueing.CheckTyped(now, headers...); err != nil {
+		return false, invalid.With("A message attribute is invalid: %v.", err)
 	}
-	return nil
-}
-
-// checkPriority checks the attribute with a message's priority.
-func (t *topic) checkPriority(m *outgoing) *wire.Error {
-	a, ok := m.MessageAttributes[priority.Header]
-	if !ok {
-		return nil
-	}
-	if t.fifo {
-		return wire.InvalidParameterValue.With("Message attribute %s is not for FIFO queues: they keep the order of a group.", priority.Header)
-	}
-	if new(queueing.HeaderChecker).AddTyped(priority.Header, a.StringValue) != nil || a.IsBinary() {
-		return wire.InvalidParameterValue.With("Message attribute %s must be the String high, normal or low, not %.40q.", priority.Header, a.StringValue)
-	}
-	return nil
-}
-
-// ownDelay returns the delay that the attributes of a message ask for. ok is false if they do not.
-func (t *topic) ownDelay(m *outgoing, now time.Time) (delay time.Duration, ok bool, refused *wire.Error) {
-	name := delayAttribute
-	_, relative := m.MessageAttributes[delayAttribute]
-	_, absolute := m.MessageAttributes[deliverAtAttribute]
-	if absolute {
-		name = deliverAtAttribute
-	}
-	text, checker := m.MessageAttributes[name].StringValue, queueing.HeaderChecker{Now: now.UnixMilli()}
-	err := checker.AddTyped(name, text)
-	switch {
-	case !relative && !absolute:
-		return 0, false, nil
-	case t.fifo:
-		return 0, false, wire.InvalidParameterValue.With("Message attribute %s is not for FIFO queues: their messages have no delays of their own.", name)
-	case relative && absolute, m.DelaySeconds != nil && *m.DelaySeconds != 0:
-		return 0, false, wire.InvalidParameterValue.With("A message can have only one of DelaySeconds, %s and %s.", delayAttribute, deliverAtAttribute)
-	case strings.HasPrefix(strings.TrimSpace(text), "-"): // as for DelaySeconds
-		return 0, false, wire.InvalidParameterValue.With(
-			"Message attribute %s cannot be negative: want a whole number of milliseconds, not %.40q.", name, text)
-	case err != nil:
-		return 0, false, wire.InvalidParameterValue.With("A message attribute is invalid: %v.", err)
-	}
-	return time.Duration(checker.Ahead()) * time.Millisecond, true, nil
-}
-
-// checkDelay refuses a message whose attributes ask for a delay that the brokers would not keep.
-func (c *call) checkDelay(ctx context.Context, t *topic, m *outgoing) *wire.Error {
-	delay, _, refused := t.ownDelay(m, c.now())
-	if refused != nil || delay <= queue.MaxDelay {
-		return refused
-	}
-	err := c.queues.CheckDelay(ctx, delay)
-	if _, low := errors.AsType[*queue.LevelError](err); low || errors.Is(err, queue.ErrTooFar) {
-		return wire.InvalidParameterValue.With("The delay of the message is too long: %v.", err)
-	}
-	if err != nil {
-		return refusal(err)
-	}
-	return nil
+	return delayed, nil
 }

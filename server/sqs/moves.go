@@ -131,6 +131,9 @@ func (c *call) runMove(source string, m move) {
 			err = fmt.Errorf("%d messages stay: their queue is unique, and another group is not done with them",
 				report.Blocked)
 		}
+		if err == nil && report.Orphaned > 0 {
+			err = fmt.Errorf("%d messages stay: the group that gave them up no longer exists", report.Orphaned)
+		}
 		ended <- err
 	}()
 	ticker := time.NewTicker(moveReport)

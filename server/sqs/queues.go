@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/keylimit"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
@@ -28,34 +29,41 @@ func (c *call) createQueue(ctx context.Context, r *wire.CreateQueueRequest) (any
 	// The client's disconnect must not leave half a queue behind.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), createTime)
 	defer cancel()
+	result := &wire.CreateQueueResult{QueueUrl: queueURL(c.http, r.QueueName)}
 	current, outline, err := c.settingsOrOutline(ctx, r.QueueName)
 	if _, missing := errors.AsType[*queue.NotFoundError](err); missing {
-		err = c.create(ctx, r, wanted)
-		if errors.Is(err, kerr.TopicAlreadyExists) { // another client was faster
-			current, outline, err = c.settingsOrOutline(ctx, r.QueueName)
-		} else if err == nil {
-			return &wire.CreateQueueResult{QueueUrl: queueURL(c.http, r.QueueName)}, nil
+		if err := c.create(ctx, r, wanted, false); !errors.Is(err, kerr.TopicAlreadyExists) {
+			return result, err
 		}
+		current, outline, err = c.settingsOrOutline(ctx, r.QueueName) // another client was faster
 	}
 	if err != nil {
 		return nil, err
 	}
 	agrees := agreesInOutline(outline, r.Attributes)
 	if outline == nil {
-		agrees = wanted.agrees(current, parseExtras(current.Topic[ConfigExtras]))
+		if agrees, err = c.finish(ctx, r, wanted, current); err != nil {
+			return nil, err
+		}
 	}
 	if !agrees {
 		return nil, wire.QueueNameExists.With("A queue already exists with the same name and a different value for an attribute: %s", r.QueueName)
 	}
-	if outline != nil {
-		return &wire.CreateQueueResult{QueueUrl: queueURL(c.http, r.QueueName)}, nil
+	return result, nil
+}
+
+// finish sets up the group of an existing queue, if its creator has failed before that or is still at
+// it. It returns false if the queue has other attributes than the request.
+func (c *call) finish(ctx context.Context, r *wire.CreateQueueRequest, wanted change, s queue.Settings) (bool, error) {
+	name, x := r.QueueName, parseExtras(s.Topic[ConfigExtras])
+	groups, err := c.queues.Describe(ctx, name)
+	ofTopic := change{Settings: queue.Settings{Topic: wanted.Topic}, attributes: wanted.attributes}
+	if err == nil && len(groups[name][name]) == 0 && ofTopic.agrees(s, x) {
+		if err = c.create(ctx, r, wanted, true); err == nil {
+			s, err = c.queues.Settings(ctx, name)
+		}
 	}
-	// Whoever created the queue may have failed before its group existed, or may still be at it.
-	groups, err := c.queues.Describe(ctx, r.QueueName)
-	if err == nil && len(groups[r.QueueName][r.QueueName]) == 0 {
-		_, err = c.queues.Create(ctx, queue.Spec{Name: r.QueueName, NoDeadLetters: true, IfNotExists: true})
-	}
-	return &wire.CreateQueueResult{QueueUrl: queueURL(c.http, r.QueueName)}, err
+	return wanted.agrees(s, x), err
 }
 
 // checkNewName checks the name of a new queue. fifo is the attribute FifoQueue.
@@ -72,9 +80,8 @@ func checkNewName(name, fifo string) *wire.Error {
 	return nil
 }
 
-// create creates a queue that does not exist. The configs of its group come first, so that another
-// client that finds the queue finds it complete.
-func (c *call) create(ctx context.Context, r *wire.CreateQueueRequest, wanted change) error {
+// create creates a queue. With exists, it only finishes the creation.
+func (c *call) create(ctx context.Context, r *wire.CreateQueueRequest, wanted change, exists bool) error {
 	if err := c.checkRedrive(ctx, r.QueueName, wanted); err != nil {
 		return err
 	}
@@ -92,12 +99,19 @@ func (c *call) create(ctx context.Context, r *wire.CreateQueueRequest, wanted ch
 	}
 	all := wanted.withDefaults()
 	all.Topic[ConfigExtras] = config
-	if err := c.configureNewGroup(ctx, r.QueueName, all); err != nil {
-		return err
+	spec := queue.Spec{
+		Name: r.QueueName, NoDeadLetters: true, Configs: all.Topic, GroupConfigs: all.Group,
+		IfNotExists: exists, OnlyFinish: exists,
 	}
-	spec := queue.Spec{Name: r.QueueName, NoDeadLetters: true, Configs: all.Topic}
-	if wanted.fifo {
-		spec.Partitions = 1 // whatever the brokers' default is
+	// As in SQS, a standard queue is fair. If brokers of an earlier release do not allow that, it does
+	// without.
+	if _, chosen := all.Group[keylimit.ConfigFair]; !chosen && !all.fifo {
+		fair := spec
+		fair.Fair = true
+		_, err := c.queues.Create(ctx, fair)
+		if code, _ := errors.AsType[*kerr.Error](err); !isOldBroker(err, code) {
+			return err
+		}
 	}
 	_, err := c.queues.Create(ctx, spec)
 	return err
@@ -158,8 +172,8 @@ func (c *call) setQueueAttributes(ctx context.Context, r *wire.SetQueueAttribute
 	})
 }
 
-// changeExtras changes the extras of a queue, and with them other configs. Two changes at the same
-// moment on different nodes can undo each other, because Kafka's configs have no conditional write.
+// changeExtras changes the extras of a queue, and with them other configs. It calls f again if another
+// node has changed the extras meanwhile.
 func (c *call) changeExtras(ctx context.Context, name string, more queue.Settings, f func(*extras) *wire.Error) error {
 	select {
 	case c.changes <- struct{}{}:
@@ -167,6 +181,18 @@ func (c *call) changeExtras(ctx context.Context, name string, more queue.Setting
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	for range maxConflicts {
+		if err := c.changeOnce(ctx, name, more, f); !errors.Is(err, queue.ErrConflict) {
+			return err
+		}
+	}
+	return wire.RequestThrottled.With("Too many clients change the queue %s at once.", name)
+}
+
+// maxConflicts bounds the attempts of changeExtras. SDKs repeat the call after them.
+const maxConflicts = 100
+
+func (c *call) changeOnce(ctx context.Context, name string, more queue.Settings, f func(*extras) *wire.Error) error {
 	current, err := c.queues.Settings(ctx, name)
 	if err != nil {
 		return err
@@ -180,7 +206,7 @@ func (c *call) changeExtras(ctx context.Context, name string, more queue.Setting
 		return refused
 	}
 	maps.Copy(s.Topic, more.Topic)
-	s.Group = more.Group
+	s.Group, s.IfTopic = more.Group, map[string]string{ConfigExtras: current.Topic[ConfigExtras]}
 	return c.queues.Configure(ctx, name, s)
 }
 

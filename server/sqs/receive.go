@@ -64,7 +64,7 @@ func (c *call) receiveMessage(ctx context.Context, r *wire.ReceiveMessageRequest
 		return nil, err
 	}
 	if visibility == 0 && len(messages) > 0 {
-		c.queues.Settle(ctx, queue.Release, 0, receiptsOf(messages)...) // if it fails, their locks end soon
+		c.queues.Settle(ctx, queue.Unlock, 0, receiptsOf(messages)...) // if it fails, their locks end soon
 	}
 	result := &wire.ReceiveMessageResult{}
 	for i := range messages {

@@ -1,7 +1,6 @@
 package sqs
 
 import (
-	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"maps"
@@ -47,7 +46,8 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 	if limit := t.extras.number(attrMaxSize); size > limit {
 		return nil, wire.InvalidParameterValue.With("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", limit)
 	}
-	if refused := cmp.Or(t.checkPriority(m), checkTTL(m)); refused != nil {
+	delayed, refused := t.checkJobAttributes(m, now)
+	if refused != nil {
 		return nil, refused
 	}
 	record := &kgo.Record{Value: []byte(m.MessageBody), Timestamp: now}
@@ -78,7 +78,7 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 	if t.fifo || t.content || m.MessageDeduplicationId != "" {
 		record.Headers = append(record.Headers, t.deduplicationID(m))
 	}
-	if _, own, _ := t.ownDelay(m, now); own || m.DelaySeconds == nil || t.fifo { // FIFO: a delay of 0 means that of the queue
+	if delayed || m.DelaySeconds == nil || t.fifo { // FIFO: a delay of 0 means that of the queue
 		return record, nil
 	}
 	delay, limits := *m.DelaySeconds, numbers[attrDelay]

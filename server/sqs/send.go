@@ -83,9 +83,6 @@ func (c *call) send(ctx context.Context, name string, messages []outgoing) ([]se
 	var indexes []int
 	for i := range messages {
 		record, refused := recordOf(&messages[i], t, c.now())
-		if refused == nil {
-			refused = c.checkDelay(ctx, &t, &messages[i])
-		}
 		if refused != nil {
 			results[i].refused = refused
 			continue

@@ -43,7 +43,7 @@ var only = []struct {
 			"protocol/queue", "server/console", "server/internal/owner", "server/internal/parts",
 			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
 			"server/internal/remote", "server/internal/amqpserver", "internal/rules/routing",
-			"internal/rules/nodestate",
+			"internal/rules/nodestate", "server/internal/initial",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
@@ -91,7 +91,7 @@ var only = []struct {
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
 	"internal/client/operator": {
-		"internal/amqp", "internal/rules/routing", "internal/tagged",
+		"internal/amqp", "internal/rules/routing", "internal/rules/owned", "internal/tagged",
 		"internal/human", "internal/keylimit", "internal/rules/kafkaerr", "internal/rules/queueing",
 		"internal/rules/nodestate",
 		"internal/safetext", "internal/timers", "internal/wire", "protocol", "protocol/queue", "server/acl",
@@ -99,7 +99,7 @@ var narrow = map[string][]string{
 	"protocol/queue": {
 		"internal/human", "internal/keylimit", "internal/priority", "internal/rules/kafkaerr",
 		"internal/rules/queueing", "internal/rules/schedule", "internal/stack", "internal/timers",
-		"internal/extension", "log/batch", "protocol", "server/share",
+		"internal/extension", "internal/rules/routing", "internal/tagged", "log/batch", "protocol", "server/share",
 	},
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {

@@ -11,6 +11,7 @@ import (
 	"balsa/internal/amqp"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/routing"
+	"balsa/internal/wire"
 	"balsa/protocol/queue"
 )
 
@@ -18,12 +19,16 @@ import (
 type Topology struct {
 	routing.Topology
 
-	queues []string // sorted; nil if all bound topics are declared queues
+	queues  []string          // sorted; nil if all bound topics are declared queues
+	dormant map[string]string // see dormantBindings
 }
 
 // Topology reads the topology. The error is routing.ErrUnsupported if the brokers have none.
 func (c *Cluster) Topology(ctx context.Context, queues *queue.Queues) (t Topology, err error) {
 	if t.Topology, err = routing.Describe(ctx, c.Client.Request); err != nil {
+		return t, err
+	}
+	if t.dormant, err = c.dormantBindings(ctx); err != nil {
 		return t, err
 	}
 	for b := range t.Bindings() {
@@ -76,6 +81,7 @@ type Binding struct {
 	Topic       string     `json:"topic,omitempty"` // of a queue or stream
 	Key         string     `json:"routing_key"`
 	Arguments   amqp.Table `json:"arguments"`
+	Dormant     string     `json:"dormant,omitempty"` // why it routes nothing
 }
 
 // ExchangeNames returns the declared exchanges, and the built-in ones that have bindings, in order.
@@ -131,7 +137,8 @@ func (t Topology) describeBindings(bindings []*routing.Binding) []Binding {
 		} else if isQueue || t.Queue(topic) != nil {
 			kind = "queue"
 		}
-		all[i] = Binding{b.Source.VHost, b.Source.Name, kind, b.Destination, topic, b.Key, b.Arguments}
+		dormant := t.dormant[string(wire.Append(nil, b))]
+		all[i] = Binding{b.Source.VHost, b.Source.Name, kind, b.Destination, topic, b.Key, b.Arguments, dormant}
 	}
 	slices.SortStableFunc(all, func(a, b Binding) int {
 		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Destination, b.Destination),
@@ -162,7 +169,8 @@ func (c *Cluster) QueueRouting(ctx context.Context, topic string) (*QueueRouting
 	if err != nil && !errors.Is(err, routing.ErrUnsupported) {
 		return nil, fmt.Errorf("read the bindings of %s: %w", topic, err)
 	}
-	return Topology{all, []string{topic}}.describeQueue(topic), nil
+	dormant, err := c.dormantBindings(ctx)
+	return Topology{all, []string{topic}, dormant}.describeQueue(topic), err
 }
 
 func (t Topology) describeQueue(topic string) *QueueRouting {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -44,6 +45,17 @@ func WhyHeld(h *queue.Held) (lines []string) {
 	}
 	return lines
 }
+
+// WhyFull says what a full queue with an overflow mode does.
+func WhyFull(overflow string) string {
+	if overflow == queueing.DropHead {
+		return "the queue is full, and gives up its oldest messages for new ones"
+	}
+	return "the queue is full, and refuses new messages"
+}
+
+// FullRemedy is the advice for a full queue.
+const FullRemedy = "add workers, or raise --max-messages or --max-bytes with `balsa queue alter`"
 
 func waits(n int64) string {
 	if n == 1 {

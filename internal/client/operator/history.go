@@ -60,7 +60,7 @@ func (c *Cluster) QueueActivity(ctx context.Context, stats []queue.Stats) []Acti
 			judge = newBusyHistory
 		}
 		h := judge(r.Samples, queueing.AddLag(stats[i].Waiting, stats[i].InFlight), answer.Now)
-		if stats[i].Waiting == 0 { // a job may take long
+		if stats[i].Waiting == 0 || stats[i].HoldsDeadLetters { // a job may take long, and dead letters wait
 			h = h.withoutStall()
 		}
 		all[i] = Activity{History: h, Workers: r.Workers, List: r.List}

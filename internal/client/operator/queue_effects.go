@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"balsa/internal/human"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -26,6 +27,9 @@ func EffectOnStored(d queue.Difference) (effect string, harms bool) {
 		if want, err := human.Duration(d.Want); err == nil && (unlimited != nil || want < have) {
 			return "messages that have waited for " + d.Want + " are given up now", true
 		}
+	case (d.Setting == "max-messages" || d.Setting == "max-bytes") && isLower(d.Want, d.Have),
+		d.Setting == "overflow" && d.Want == queueing.DropHead:
+		return "with the overflow drop-head, the oldest messages beyond the limit are given up now", true
 	case d.Setting == "filter" && d.Want != "{}":
 		return "the group skips waiting messages that do not match the filter", true
 	case d.Setting == "ordered" && d.Want == "false":
@@ -38,4 +42,11 @@ func EffectOnStored(d queue.Difference) (effect string, harms bool) {
 		return "earlier dead letters stay in " + d.Have, false
 	}
 	return "", false
+}
+
+// isLower compares two limits, of which a word means none.
+func isLower(limit, than string) bool {
+	a, err := strconv.ParseInt(limit, 10, 64)
+	b, unlimited := strconv.ParseInt(than, 10, 64)
+	return err == nil && (unlimited != nil || a < b)
 }

@@ -25,6 +25,9 @@ const (
 	// QueueHeader names the queue that a redrive sends the message to, in place of the topic. An
 	// empty value means none. Most dead letters lack it. It is not in KIP-1191.
 	QueueHeader = DeadLetterHeaderPrefix + "queue"
+	// ExchangeHeader names the dead-letter exchange that has routed the dead letter, if one has. It is
+	// not in KIP-1191, and follows TimeHeader.
+	ExchangeHeader = DeadLetterHeaderPrefix + "exchange"
 	// OriginHeader has the Origin of the message. It is not in KIP-1191.
 	OriginHeader = DeadLetterHeaderPrefix + "origin"
 	// TimeHeader says when the record was given up, in ms since 1970. It is not in KIP-1191.

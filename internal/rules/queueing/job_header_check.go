@@ -2,7 +2,9 @@ package queueing
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"time"
 
 	"balsa/internal/priority"
 )
@@ -100,7 +102,7 @@ func (c *HeaderChecker) addRank(value []byte) error {
 	rank, ok := priority.Rank(value)
 	switch {
 	case !ok || len(value) > maxHeaderValue:
-		return headerError(priority.Header, value, "want a number from 0 to 255, or high, normal or low")
+		return headerError(priority.Header, value, "want high, normal or low, or a number from 0 to 255")
 	case c.priority.conflicts(int64(rank)):
 		return headerError(priority.Header, value, repeatedHeader)
 	}
@@ -151,12 +153,23 @@ func MisspeltHeader(name []byte) error {
 	return fmt.Errorf("header %.60q means nothing to a queue: want %s", string(name), meant)
 }
 
-// AddTyped is Add for a header that a person has typed. It also refuses a misspelt name.
-func (c *HeaderChecker) AddTyped(name, value string) error {
-	if err := MisspeltHeader([]byte(name)); err != nil {
-		return err
+// Header is a header of a message. It has the fields of kgo.RecordHeader.
+type Header = struct {
+	Key   string
+	Value []byte
+}
+
+// CheckTyped checks headers that a person has typed, before the queue is known. It refuses what every
+// queue would refuse, and misspelt names.
+func CheckTyped[H ~Header](now time.Time, headers ...H) error {
+	c := HeaderChecker{Now: now.UnixMilli(), Ranks: true}
+	for _, header := range headers {
+		h := Header(header)
+		if err := cmp.Or(MisspeltHeader([]byte(h.Key)), c.Add([]byte(h.Key), h.Value)); err != nil {
+			return err
+		}
 	}
-	return c.Add([]byte(name), append([]byte{}, value...))
+	return nil
 }
 
 // Ahead returns the delay that the headers so far ask for, in ms. It is 0 if they ask for none.

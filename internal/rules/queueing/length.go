@@ -28,3 +28,17 @@ const OverflowReason = "queue is full"
 func IsFull(err error) bool {
 	return errors.Is(err, kerr.PolicyViolation) && strings.Contains(err.Error(), OverflowReason)
 }
+
+// OnFull says what a sender needs from a queue that has no room for a part of its batch.
+type OnFull uint8
+
+const (
+	// NameRefused is for a sender that sends the rest of the batch again. The error names the messages
+	// that do not fit.
+	NameRefused OnFull = iota
+	// RefuseBatch is for Kafka's producers, which fail a whole batch. All its messages count as refused.
+	RefuseBatch
+	// LeaveRefused is NameRefused for a redrive, whose refused messages stay where they are. The queue
+	// acts as with RejectPublish: it writes no dead letters, and drops no older messages.
+	LeaveRefused
+)

@@ -3,6 +3,7 @@ package routing
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -240,7 +241,8 @@ func (q *Queue) DeadLetterExchange() (exchange Name, routingKey *string, ok bool
 
 // Configs returns the configs that make a topic and its share group behave as declared.
 func (q *Queue) Configs() (topic, group map[string]string) {
-	topic = map[string]string{"cleanup.policy": "ack", "max.message.bytes": strconv.Itoa(maxRecordBytes)}
+	topic, group = queueing.ImpliedConfigs(q.Name.Topic())
+	topic["cleanup.policy"], topic["max.message.bytes"] = "ack", strconv.Itoa(maxRecordBytes)
 	if ms, ok := q.limit(ArgMessageTTL); ok {
 		topic["cleanup.policy"], topic["retention.ms"] = "ack,delete", strconv.FormatInt(ms, 10)
 		topic["retention.bytes"] = "-1" // a broker's default must not delete messages
@@ -263,7 +265,27 @@ func (q *Queue) Configs() (topic, group map[string]string) {
 	} else if !ok && q.Quorum() {
 		deliveries = quorumRedeliveries + 1
 	}
-	return topic, map[string]string{
-		"share.auto.offset.reset": "earliest", "share.delivery.count.limit": strconv.FormatInt(deliveries, 10),
+	group["share.auto.offset.reset"], group[deliveryLimitConfig] = "earliest", strconv.FormatInt(deliveries, 10)
+	return topic, group
+}
+
+const deliveryLimitConfig = "share.delivery.count.limit"
+
+// argumentsInEffect returns those arguments that a queue of another front end follows already. config
+// returns a config of its topic or group.
+func (q *Queue) argumentsInEffect(config func(name string) string) (found amqp.Table) {
+	wanted, group := q.Configs()
+	maps.Copy(wanted, group)
+	configsOf := map[string][]string{
+		ArgMessageTTL: {"cleanup.policy", "retention.ms"}, ArgDeliveryLimit: {deliveryLimitConfig},
+		ArgMaxLength: {queueing.ConfigMaxMessages}, ArgMaxBytes: {queueing.ConfigMaxBytes},
+		ArgOverflow: {queueing.ConfigOverflow}, ArgMaxPriority: {queueing.ConfigMaxPriority},
 	}
+	differs := func(name string) bool { return config(name) != wanted[name] }
+	for _, f := range q.Arguments {
+		if names := configsOf[f.Name]; names != nil && !slices.ContainsFunc(names, differs) {
+			found = append(found, f)
+		}
+	}
+	return found
 }

@@ -12,10 +12,11 @@ import (
 // Fields implements wire.Message.
 func (c *Change) Fields(f *wire.Fields) {
 	f.Bool(&c.Removed)
-	entryFields(f, &c.Entry)
+	EntryFields(f, &c.Entry)
 }
 
-func entryFields(f *wire.Fields, e *Entry) {
+// EntryFields is the layout of an entry of any kind.
+func EntryFields(f *wire.Fields, e *Entry) {
 	var kind byte
 	if !f.Reading() {
 		kind = (*e).key()[0]

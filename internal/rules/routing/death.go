@@ -2,7 +2,10 @@ package routing
 
 import (
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/amqp"
 )
@@ -112,4 +115,29 @@ func (m *Message) Cycles(queue string) bool {
 		}
 	}
 	return false
+}
+
+// Revive gives the record of a dead letter the exchange and the routing key that it had in the queue
+// where it died last, because consumers often choose their handler by these. It removes the history of
+// deaths, by which they count retries.
+func Revive(r *kgo.Record) {
+	m := MessageOf(r, "")
+	history, _ := amqp.Lookup[[]any](m.Properties.Headers(), deathHeader)
+	if len(history) == 0 {
+		return
+	}
+	last, _ := history[0].(amqp.Table)
+	keys, _ := amqp.Lookup[[]any](last, "routing-keys")
+	if len(keys) == 0 {
+		return
+	}
+	m.Exchange, _ = amqp.Lookup[string](last, "exchange")
+	m.Key, _ = keys[0].(string)
+	m.Properties.SetHeaders(slices.DeleteFunc(m.Properties.Headers(), func(f amqp.Field) bool {
+		return f.Name == deathHeader || strings.HasPrefix(f.Name, "x-first-death-") ||
+			strings.HasPrefix(f.Name, "x-last-death-")
+	}))
+	instructions := slices.DeleteFunc(r.Headers, func(h kgo.RecordHeader) bool { return !isInstruction(h.Key) })
+	revived := m.Record(Route{})
+	r.Key, r.Headers = revived.Key, append(revived.Headers, instructions...)
 }

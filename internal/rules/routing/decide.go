@@ -29,6 +29,8 @@ const (
 	// Expire deletes a temporary queue, unless it was used or declared anew since the entry was read.
 	// Only brokers may send it.
 	Expire
+	// Adopt makes the user the only owner of an entry, unless that has changed since it was read.
+	Adopt
 )
 
 // Operation is a request to change the topology.
@@ -54,6 +56,8 @@ type State struct {
 
 	Kind    func(topic string) TopicKind
 	Version uint64
+	// Config returns a config of a queue's topic, or of the group with its name. It may be nil.
+	Config func(topic, name string) string
 }
 
 // Plan is the effect of an Operation. The controller keeps the topic of each added or changed Queue
@@ -77,6 +81,10 @@ type planner struct {
 func (s State) Decide(op Operation) (Plan, *amqp.Error) {
 	p := planner{State: s, Operation: op}
 	var err *amqp.Error
+	if op.Verb == Adopt {
+		err = p.adopt()
+		return p.Plan, err
+	}
 	switch e := op.Entry.(type) {
 	case *Exchange:
 		err = p.exchange(e)
@@ -173,6 +181,20 @@ func (p *planner) successor(entry Entry) Owner {
 	return current
 }
 
+func (p *planner) adopt() *amqp.Error {
+	current := at[Entry](p.Topology, p.Entry.key())
+	checked, _ := LinkOf(p.Entry) // the user's rights were checked for this link
+	if stored, ok := LinkOf(current); !ok || stored.From != checked.From || stored.To != checked.To {
+		return amqp.Errorf(amqp.NotFound, "the route from '%s' was changed or deleted", checked.From.Name)
+	}
+	next := current.withOwner(p.Entry.owner())
+	if b, ok := next.(*Binding); ok {
+		b.Previous = Owner{}
+	}
+	p.put(next)
+	return nil
+}
+
 // changesPolicy says whether the operation replaces a policy by another one.
 func (p *planner) changesPolicy(current, next amqp.Table) bool {
 	return p.Verb == SetPolicy && !bytes.Equal(current.Sorted().Encode(), next.Sorted().Encode())
@@ -259,11 +281,15 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 	if err := p.ReachQueue(q.Name, p.Connection); err != nil {
 		return err
 	}
-	if current == nil { // another front end has created the queue, so it would not follow any argument
+	if current == nil { // another front end has created the queue, so it would not follow a new argument
 		if len(q.Policy) > 0 {
 			return failed("%s takes no policy, because it was not declared over AMQP", q.Name.AsQueue())
 		}
 		plain := &Queue{Durable: q.Durable, Arguments: amqp.Table{}.With(ArgQueueType, q.kind())}
+		if p.Config != nil {
+			config := func(name string) string { return p.Config(q.Name.Topic(), name) }
+			plain.Arguments = append(plain.Arguments, q.argumentsInEffect(config)...)
+		}
 		return cmp.Or(q.check(), q.differsFrom(plain))
 	}
 	next := edited(current, func(next *Queue) {

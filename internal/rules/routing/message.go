@@ -54,7 +54,8 @@ func isReserved(name string) bool {
 // because they often publish a message again with all its headers.
 func isInstruction(name string) bool {
 	switch name {
-	case queueing.DelayHeader, queueing.DeliverAtHeader, queueing.TTLHeader, queueing.IDHeader, priority.Header:
+	case queueing.DelayHeader, queueing.DeliverAtHeader, queueing.TTLHeader, queueing.IDHeader, priority.Header,
+		queueing.RecipientHeader:
 		return true
 	}
 	return false
@@ -157,7 +158,7 @@ const urgentAbove = 4
 // priorities. Other queues without it have two, as quorum queues do.
 func (m *Message) PriorityIn(q *Queue, configs map[string]string) string {
 	text := m.Properties.Get(amqp.Priority)
-	if configs[queueing.ConfigMaxPriority] != "" {
+	if most := configs[queueing.ConfigMaxPriority]; most != "" && most != "0" {
 		return text
 	}
 	if n, _ := strconv.Atoi(text); n > urgentAbove && (q == nil || q.Quorum()) {

@@ -42,10 +42,10 @@ func (o *Operations) Fields(f *wire.Fields) {
 	}
 	for i := range *o {
 		op := &(*o)[i]
-		if wire.Byte(f, &op.Verb); op.Verb > Expire {
+		if wire.Byte(f, &op.Verb); op.Verb > Adopt {
 			f.Fail(fmt.Errorf("unknown verb %d", op.Verb))
 		}
-		entryFields(f, &op.Entry)
+		EntryFields(f, &op.Entry)
 		op.Connection.Fields(f)
 	}
 }
@@ -64,14 +64,15 @@ func (r *Results) Fields(f *wire.Fields) {
 // Fields implements wire.Message.
 func (e *Entries) Fields(f *wire.Fields) {
 	f.Version(1)
-	wire.List(f, (*[]Entry)(e), 1, func(entry *Entry) { entryFields(f, entry) })
+	wire.List(f, (*[]Entry)(e), 1, func(entry *Entry) { EntryFields(f, entry) })
 }
 
 // ForBrokers says whether only a broker may send the operation, because it speaks of connections.
 func (op Operation) ForBrokers() bool {
 	q, isQueue := op.Entry.(*Queue)
 	_, isConsumer := op.Entry.(*Consumer)
-	return op.Verb >= Use || isConsumer || op.Connection != Holder{} || isQueue && q.IsExclusive()
+	return op.Verb == Use || op.Verb == Expire || isConsumer || op.Connection != Holder{} ||
+		isQueue && q.IsExclusive() && op.Verb != Adopt
 }
 
 // OperationsIn returns the operations of a request; none if they are malformed.

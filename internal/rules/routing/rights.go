@@ -1,6 +1,8 @@
 package routing
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
@@ -54,10 +56,23 @@ func Require(user Rights, needed ...Right) *amqp.Error {
 	if r == nil {
 		return nil
 	}
-	kind, word := r.resource()
+	kind, _ := r.resource()
 	user.Need(r.Operation, kind, r.On.Topic())
-	return amqp.Errorf(amqp.AccessRefused, "access to '%s' in vhost '%s' refused: it needs %s on %s %s",
-		r.On.Name, r.On.VHost, r.Operation, word, r.On.Topic())
+	return amqp.Errorf(amqp.AccessRefused, "access to '%s' in vhost '%s' refused: it needs %s",
+		r.On.Name, r.On.VHost, r)
+}
+
+// RefuseAdoption returns the reason why a user may not Adopt an entry, or "".
+func RefuseAdoption(entry Entry, user Rights) string {
+	if r := lacking(user, neededFor(Operation{Verb: Adopt, Entry: entry})...); r != nil {
+		return "it needs " + r.String()
+	}
+	return ""
+}
+
+func (r Right) String() string {
+	_, word := r.resource()
+	return fmt.Sprintf("%s on %s %s", r.Operation, word, r.On.Topic())
 }
 
 // Authorize refuses an operation that a user may not run. Otherwise it returns the operation to

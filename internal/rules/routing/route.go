@@ -28,9 +28,9 @@ type router struct {
 	Route
 
 	topology Topology
-	keys     []string
+	keys     []string       // nil: any
 	headers  map[string]any // made at the first headers exchange
-	message  *Message
+	message  *Message       // nil: any
 	allowed  func(Link) bool
 	pending  []*Exchange
 	visited  distinct.Set[string] // the exchanges after the first
@@ -41,8 +41,12 @@ type router struct {
 // owner of a link has its rights; it may be nil.
 func (t Topology) Route(e *Exchange, m *Message, keys []string, allowed func(Link) bool) (Route, *amqp.Error) {
 	r := router{topology: t, keys: keys, message: m, allowed: allowed}
+	return r.route(e)
+}
+
+func (r *router) route(e *Exchange) (Route, *amqp.Error) {
 	if e.Name.Name == "" {
-		r.Queues = slices.Clone(keys)
+		r.Queues = slices.Clone(r.keys)
 	} else {
 		r.visit(e)
 	}
@@ -72,13 +76,13 @@ func (r *router) visit(e *Exchange) {
 			if !r.step() {
 				return
 			}
-			if kind != Headers || r.matchesHeaders(b.Arguments) {
+			if kind != Headers || r.message == nil || r.matchesHeaders(b.Arguments) {
 				matched = r.follow(b.link(), b.ToExchange) || matched
 			}
 		}
 	}
 	switch alternate, ok := e.Alternate(); {
-	case matched || !ok:
+	case matched && r.keys != nil || !ok:
 	case alternate.Name != "":
 		r.follow(Link{From: e.Name, To: alternate, Owner: e.Owner}, true)
 	default:
@@ -112,7 +116,7 @@ func (r *router) follow(l Link, toExchange bool) bool {
 
 // prefixes returns the prefixes of the bindings whose keys match. root is that of the exchange.
 func (r *router) prefixes(root key, kind string) (all []key) {
-	if kind == Fanout || kind == Headers {
+	if kind == Fanout || kind == Headers || r.keys == nil {
 		return []key{root}
 	}
 	for _, routingKey := range r.keys {

@@ -146,12 +146,17 @@ func (d *Definition) Check() error {
 	if _, err := NewCalendar(d.Cron, d.Timezone); err != nil {
 		return err
 	}
-	texts, checker := []string{d.Key, d.Value}, queueing.HeaderChecker{Now: lastTick}
+	texts := []string{d.Key, d.Value}
+	var headers []queueing.Header
 	for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
-		if err := checkHeader(&checker, name, d.Headers[name]); err != nil {
+		if err := checkHeaderName(name); err != nil {
 			return err
 		}
 		texts = append(texts, name, d.Headers[name])
+		headers = append(headers, queueing.Header{Key: name, Value: []byte(d.Headers[name])})
+	}
+	if err := queueing.CheckTyped(time.UnixMilli(lastTick), headers...); err != nil {
+		return err
 	}
 	if !utf8.ValidString(strings.Join(texts, " ")) {
 		return errors.New("the key, the value and the headers of a schedule must be text in UTF-8")
@@ -166,14 +171,14 @@ func (d *Definition) Check() error {
 // its messages have no one time.
 const lastTick = 7_258_118_400_000
 
-func checkHeader(checker *queueing.HeaderChecker, name, value string) error {
+func checkHeaderName(name string) error {
 	switch {
 	case name == "":
 		return errors.New("a header has no name")
 	case name == IDHeader || IsOrigin(name) || strings.HasPrefix(name, queueing.DeadLetterHeaderPrefix):
 		return fmt.Errorf("header %.80q is the broker's: leave it out", name)
 	}
-	return checker.AddTyped(name, value)
+	return nil
 }
 
 // A schedule writes as a producer whose id has producerMark in its first byte. The controller counts

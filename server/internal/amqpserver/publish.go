@@ -91,11 +91,32 @@ func (c *conn) route(p *publishing) (err *amqp.Error) {
 	if exchange.Internal {
 		return amqp.Errorf(amqp.AccessRefused, "cannot publish to internal %s", name.AsExchange())
 	}
-	if p.route, err = topology.Route(exchange, &p.Message, p.keys, s.Owners.Allows); p.route.Dormant != nil {
-		s.notice("a binding routes nothing, because its owner lacks a right: see `balsa doctor`",
-			"vhost", c.vhost, "exchange", p.route.Dormant.From.Name, "destination", p.route.Dormant.To.Name)
+	if s.Owners != nil {
+		return c.routeByOwners(topology, exchange, p)
 	}
+	p.route, err = topology.Route(exchange, &p.Message, p.keys, nil)
 	return err
+}
+
+// routeByOwners routes a message past dormant bindings. If one has the publisher's name as its owner,
+// the message is refused. That of another user must not stop the publisher, so it is only reported.
+func (c *conn) routeByOwners(topology routing.Topology, exchange *routing.Exchange, p *publishing) *amqp.Error {
+	s := c.server
+	var own *amqp.Error
+	route, err := topology.Route(exchange, &p.Message, p.keys, func(l routing.Link) bool {
+		allowed := s.Owners.Allows(l)
+		if !allowed && l.Owner.User == c.caller.Principal {
+			own = amqp.Errorf(amqp.AccessRefused, "your route from '%s' to '%s' is dormant, see `balsa user adopt`: %s",
+				l.From.Name, l.To.Name, s.Owners.Rule().Dormant(l))
+		}
+		return allowed
+	})
+	p.route = route
+	if route.Dormant != nil {
+		s.notice("a binding routes nothing, because its owner lacks a right: see `balsa doctor`",
+			"vhost", c.vhost, "exchange", route.Dormant.From.Name, "destination", route.Dormant.To.Name)
+	}
+	return cmp.Or(err, own)
 }
 
 // forwardLater makes forward the channel's next command, if it would wait. The reader must go on,

@@ -27,13 +27,21 @@ const (
 func (s *selector) noteAhead(t turn, first bool) {
 	switch f := s.fetch; {
 	case f.Sorts || s.short >= maxShortResponses || f.ahead == aheadHigh:
-	case s.rules.Priorities && t.level == &s.levels[0] && (first || f.ahead == aheadQuiet):
-		f.ahead = aheadHigh
+	case s.isUrgent(t.level) && (first || f.ahead == aheadQuiet):
+		f.ahead, f.urgent = aheadHigh, t.level
 	case s.rules.Fair && t.lane.empty() && (first || f.ahead == aheadQuiet):
 		f.ahead = aheadQuiet
 	default:
 		f.ahead = notAhead
 	}
+}
+
+// isUrgent says whether the records of a level have high priority, or a numeric one above 0.
+func (x *Index) isUrgent(v *level) bool {
+	if most := x.rules.MaxRank; most > 0 {
+		return v != &x.levels[most]
+	}
+	return x.rules.Priorities && v == &x.levels[0]
 }
 
 // endsAhead says whether the response ends here, because the backlog comes next.
@@ -43,7 +51,7 @@ func (s *selector) endsAhead() bool {
 	}
 	v := s.mostUrgent()
 	if s.fetch.ahead == aheadHigh {
-		return v != &s.levels[0]
+		return v != s.fetch.urgent
 	}
 	return v != nil && v != &s.levels[0] && v.heap.items[0].isBacklog() && s.quietLane(v) == nil
 }

@@ -261,7 +261,7 @@ func (f *feeding) alike(r share.Record, offsets share.Range) {
 		return
 	}
 	delayed := f.run.Until != 0
-	if f.kind != Returned && !delayed && f.run.DeliveryCount == 0 && r.DeliverAt > f.now {
+	if f.kind != Returned && !delayed && f.run.DeliveryCount == 0 && r.DeliverAt > f.now && !f.run.Promoted() {
 		f.delayed, delayed = append(f.delayed, r), true
 	}
 	if offsets = f.unlisted(r, offsets); offsets.First <= offsets.Last && (!delayed || f.keepsOrder(r.Key)) {
@@ -305,6 +305,9 @@ func (f *feeding) done() share.Change {
 	}
 	return c
 }
+
+// HasUnwanted says whether some offsets that were fed are yet to be passed.
+func (x *Index) HasUnwanted() bool { return !x.unwanted.empty() }
 
 // reachedUnwanted says whether the window has reached the first unwanted offset.
 func (x *Index) reachedUnwanted() bool {

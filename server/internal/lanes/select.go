@@ -26,6 +26,7 @@ type Fetch struct {
 	Sorts bool
 
 	ahead     ahead
+	urgent    *level // of its records, with aheadHigh
 	number    uint32 // tells it from other fetches; 0: not given yet
 	count     int
 	lastBatch share.Offset // the last offset of the batch that it has acquired records from last

@@ -44,9 +44,10 @@ type Config struct {
 // Registry keeps the owners in the metadata up to date. Only brokers that enforce ACLs have one.
 // Safe for concurrent use.
 type Registry struct {
-	config  Config
-	workers chan worker // that Run is to store
-	latest  atomic.Pointer[Rule]
+	config   Config
+	workers  chan worker // that Run is to store
+	latest   atomic.Pointer[Rule]
+	withheld atomic.Int64
 
 	mu      sync.Mutex
 	waiting map[worker]struct{} // in workers, or being stored; guarded by mu

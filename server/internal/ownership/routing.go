@@ -16,8 +16,22 @@ func (g *Registry) RoutingOwner(user acl.Principal, host string) routing.Owner {
 	return routing.Owner{User: o.User, Host: o.Host, Super: o.Super}
 }
 
-// Allows says whether the broker may copy messages along a link now. A nil Registry allows all.
-func (g *Registry) Allows(l routing.Link) bool { return g == nil || g.Rule().Dormant(l) == "" }
+// Allows says whether the broker may copy a message along a link now. A nil Registry allows all.
+func (g *Registry) Allows(l routing.Link) bool {
+	if g == nil || g.Rule().Dormant(l) == "" {
+		return true
+	}
+	g.withheld.Add(1)
+	return false
+}
+
+// Withheld returns how often Allows has said no. g may be nil.
+func (g *Registry) Withheld() int64 {
+	if g == nil {
+		return 0
+	}
+	return g.withheld.Load()
+}
 
 // Dormant returns the reason why the broker may not copy messages along a link, or "" if it may.
 func (r *Rule) Dormant(l routing.Link) string {

@@ -12,7 +12,6 @@ import (
 
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
-	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/server/cluster"
 	"balsa/server/share"
@@ -36,26 +35,10 @@ func (l *DeadLetters) writeToExchange(ctx context.Context, from cluster.TopicPar
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
-		if err := l.insist(ctx, image.TopicsByName[name], from, byTopic[name]); err != nil {
+		t := image.TopicsByName[name]
+		if err := l.insist(ctx, from, l.place(t, from, byTopic[name])); err != nil && l.Image().Topics[t.ID] != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// insist repeats a write while this node leads the source and the topic exists. If it gave up, the
-// other queues of the exchange would get the same dead letters at each attempt.
-func (l *DeadLetters) insist(
-	ctx context.Context, t *cluster.Topic, from cluster.TopicPartition, letters []batch.Record,
-) error {
-	for l.Image().Topics[t.ID] != nil {
-		written, err := l.write(ctx, t, from, letters)
-		leads := l.Leader(from.Topic, from.Partition).Leader == l.Peers.Node()
-		if err == nil || !leads || !timers.Sleep(ctx, time.Second) {
-			return err
-		}
-		l.Logger.Warn("cannot write dead letters, trying again", "dead-letter topic", t.Name, "err", err)
-		letters = letters[written:]
 	}
 	return nil
 }
@@ -74,6 +57,7 @@ func (l *DeadLetters) route(
 		return nil
 	}
 	m, death, origin := readLetter(q, letter)
+	origin = append(origin, batch.RecordHeader{Key: []byte(queueing.ExchangeHeader), Value: []byte(name.Name)})
 	route, refused := image.Routing.Route(exchange, &m, m.Die(death), l.Allows)
 	if refused != nil {
 		return refused
@@ -123,7 +107,7 @@ func readLetter(
 	record := kgo.Record{Key: letter.Key, Value: letter.Value}
 	for _, h := range letter.Headers {
 		switch name := string(h.Key); {
-		case strings.HasPrefix(name, queueing.DeadLetterHeaderPrefix):
+		case strings.HasPrefix(name, queueing.DeadLetterHeaderPrefix), name == queueing.RecipientHeader:
 			if origin = append(origin, h); name == queueing.ReasonHeader {
 				death.Reason = deathReason(string(h.Value))
 			}

@@ -5,7 +5,9 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -57,25 +59,71 @@ func (l *DeadLetters) WriteDeadLetters(
 		}
 		return len(records), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
-	defer cancel()
 	t, err := l.topic(ctx, topic)
 	if err != nil {
 		return 0, err
 	}
-	return l.write(ctx, t, from, records)
+	parts := l.place(t, from, records)
+	if len(parts) == 1 {
+		return l.write(ctx, parts[0])
+	}
+	if err := l.insist(ctx, from, parts); err != nil {
+		return 0, err
+	}
+	return len(records), nil
 }
 
-// partitionFor returns the partition of a topic that gets the dead letters of another partition.
-func partitionFor(t *cluster.Topic, from cluster.TopicPartition) cluster.TopicPartition {
-	return cluster.TopicPartition{Topic: t.ID, Partition: from.Partition % int32(len(t.Partitions))}
+// placedLetters are the dead letters for one partition.
+type placedLetters struct {
+	topic   string
+	to      cluster.TopicPartition
+	records []batch.Record
 }
 
-// write writes dead letters to an existing topic.
-func (l *DeadLetters) write(
-	ctx context.Context, t *cluster.Topic, from cluster.TopicPartition, records []batch.Record,
-) (written int, err error) {
-	topic, to := t.Name, partitionFor(t, from)
+// place divides dead letters among the partitions of a topic. A queue gets them like any message.
+// Otherwise their source partition decides, as in Kafka.
+func (l *DeadLetters) place(t *cluster.Topic, from cluster.TopicPartition, records []batch.Record) []placedLetters {
+	placement, byPartition := l.Image().Placement(t.Name), map[int32][]batch.Record{}
+	isQueue := strings.Contains(t.Configs["cleanup.policy"], "ack")
+	for _, r := range records {
+		partition, fixed := placement.Of(r.Key, nil, nil) // dead letters are never duplicates
+		if !fixed || !isQueue {
+			partition = from.Partition % int32(len(t.Partitions))
+		}
+		byPartition[partition] = append(byPartition[partition], r)
+	}
+	var parts []placedLetters
+	for _, p := range slices.Sorted(maps.Keys(byPartition)) {
+		parts = append(parts, placedLetters{t.Name, cluster.TopicPartition{Topic: t.ID, Partition: p}, byPartition[p]})
+	}
+	return parts
+}
+
+// insist repeats each write while this node leads the source and the topic exists. If it gave up, the
+// earlier partitions would get the same dead letters at each attempt.
+func (l *DeadLetters) insist(ctx context.Context, from cluster.TopicPartition, parts []placedLetters) error {
+	for len(parts) > 0 {
+		next := &parts[0]
+		written, err := l.write(ctx, *next)
+		if err == nil {
+			parts = parts[1:]
+			continue
+		}
+		leads := l.Leader(from.Topic, from.Partition).Leader == l.Peers.Node()
+		if l.Image().Topics[next.to.Topic] == nil || !leads || !timers.Sleep(ctx, time.Second) {
+			return err
+		}
+		l.Logger.Warn("cannot write dead letters, trying again", "dead-letter topic", next.topic, "err", err)
+		next.records = next.records[written:]
+	}
+	return nil
+}
+
+// write makes one attempt to write dead letters.
+func (l *DeadLetters) write(ctx context.Context, part placedLetters) (written int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
+	defer cancel()
+	topic, to, records := part.topic, part.to, part.records
 	most, keyed, cut := len(records), false, false // after a refusal, the next attempt changes one of them
 	for written < len(records) {
 		letters := records[written:]
@@ -109,6 +157,8 @@ func (l *DeadLetters) topic(ctx context.Context, name string) (*cluster.Topic, e
 	if t := l.Image().TopicsByName[name]; t != nil {
 		return t, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
+	defer cancel()
 	policy := "ack"
 	config := kmsg.NewCreateTopicsRequestTopicConfig()
 	config.Name, config.Value = "cleanup.policy", &policy

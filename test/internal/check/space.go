@@ -67,19 +67,15 @@ type Space struct {
 	Records int // the number of these records
 	Segment int
 	Epochs  int // the number of leader epochs that have entries
-	Prefix  int // the part of the first segment that lies below the log start offset
 }
 
 // Allowed returns the size that the replica may have. A segment is rewritten when about half of it
 // is garbage. Each record also needs a header, gaps around it, and changes in the groups' states.
 // A gap cannot span two leader epochs, so one stays for each of them.
-//
-// The prefix stays until its whole segment is deleted. It can exceed the segment size, because an
-// append is never split, and a replica that catches up appends up to 1 MiB at once.
 func (s Space) Allowed() int {
-	const perRecord, spareSegments = 150, 2
+	const perRecord, spareSegments = 150, 3
 	live := s.Needed + s.Records*perRecord + s.Epochs*batch.HeaderLen
-	return live*5/2 + spareSegments*s.Segment + max(s.Segment, s.Prefix)
+	return live*5/2 + spareSegments*s.Segment
 }
 
 // Check checks the space of the replica that an event names.

@@ -65,13 +65,3 @@ func TestSpaceForLeaderEpochs(t *testing.T) {
 		}
 	}
 }
-
-func TestSpaceBelowTheLogStart(t *testing.T) {
-	for prefix, violations := range map[int]int{0: 1, 400_000: 1, 490_000: 0} {
-		var r Report
-		Space{Size: 500_000, Needed: 2000, Records: 4, Segment: 4096, Prefix: prefix}.Check(&history.Event{}, &r)
-		if len(r) != violations {
-			t.Errorf("prefix of %d bytes: got %v, want %d violations", prefix, r, violations)
-		}
-	}
-}

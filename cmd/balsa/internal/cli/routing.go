@@ -32,4 +32,10 @@ func PrintBindings(w io.Writer, bindings []operator.Binding) {
 		g.Add(b.Source, cmp.Or(b.Key, `""`), b.Destination, b.Kind, cmp.Or(operator.Arguments(b.Arguments), "-"))
 	}
 	g.Print(w)
+	for _, b := range bindings {
+		if b.Dormant != "" {
+			fmt.Fprintf(w, "the binding of %s to %s is dormant, and routes nothing: %s\n",
+				b.Destination, b.Source, b.Dormant)
+		}
+	}
 }

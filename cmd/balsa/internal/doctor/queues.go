@@ -31,10 +31,27 @@ func (e *examination) judgeQueues() []finding {
 		found = append(found, warningf("`balsa queue list` names them",
 			"more queues are paused: %d", paused-maxQueueFindings))
 	}
-	if found = append(found, e.misplacedFindings()...); len(found) == 0 {
+	if found = slices.Concat(found, e.fullFindings(), e.misplacedFindings()); len(found) == 0 {
 		return nil
 	}
 	return conclude("queues", "", found)
+}
+
+// fullFindings names the queues that are at their limit of length.
+func (e *examination) fullFindings() (found []finding) {
+	full := map[string]string{}
+	for _, c := range e.checkups() {
+		if c.health != nil && c.health.Queues != nil {
+			maps.Copy(full, c.health.Queues.Full)
+		}
+	}
+	for i, name := range slices.Sorted(maps.Keys(full)) {
+		if i == maxQueueFindings {
+			return append(found, warningf("`balsa queue stats` names them", "more queues are full: %d", len(full)-i))
+		}
+		found = append(found, warningf(operator.FullRemedy, "%s: %s", name, operator.WhyFull(full[name])))
+	}
+	return found
 }
 
 // misplacedFindings names the topics whose producers send messages to the wrong partitions.

@@ -5,8 +5,8 @@ import (
 	"balsa/protocol"
 )
 
-// judgeRouting is silent if there is nothing to say. It only warns of the topology, because a
-// program may still declare the rest of it. Every broker reports all of its problems.
+// judgeRouting is silent if there is nothing to say. It only warns of a dead end, because a
+// program may still declare the rest of the route. Every broker reports all of its problems.
 func (e *examination) judgeRouting() (found []finding) {
 	var worst protocol.RoutingHealth
 	for _, c := range e.checkups() {
@@ -24,7 +24,7 @@ func (e *examination) judgeRouting() (found []finding) {
 		}
 	}
 	for _, text := range worst.Dormant {
-		found = append(found, warningf("give the right back, or declare, bind or import it again as a user who has it",
+		found = append(found, faultf("give the right back, take the route over with `balsa user adopt`, or delete it",
 			"%s", text))
 	}
 	for _, text := range worst.DeadEnds {

@@ -5,9 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/owned"
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -22,6 +26,9 @@ func (c *adoptCmd) Help() string {
 	return `With ACLs, a queue keeps messages for a group and writes its dead letters with the rights of the group's owner: the user
 who set it up. This command makes you the owner. Use it before the owner loses its rights, or when ` + "`balsa doctor`" + ` asks for it.
 Look at the group first: the broker then does with your rights whatever the group was set up to do.
+
+The queue's own group comes with its bindings and its dead-letter exchange, if they have the same owner or a
+deleted one. ` + "`balsa user adopt`" + ` takes all that a user owns, schedules too.
 
 Examples:
   balsa queue adopt mail mail.dead
@@ -47,6 +54,10 @@ func (c *adoptCmd) adopt(ctx context.Context, std *cli.Streams, q *queueClient, 
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	group := cmp.Or(c.Group, topic)
+	things, err := q.thingsOf(ctx, topic)
+	if err != nil {
+		return err
+	}
 	deadLetters, err := q.Adopt(ctx, group, topic)
 	if errors.Is(err, queue.ErrNoOwners) {
 		return cli.Failf("only brokers with --secure or --authorize need owners; `balsa doctor` shows their releases",
@@ -61,5 +72,38 @@ func (c *adoptCmd) adopt(ctx context.Context, std *cli.Streams, q *queueClient, 
 	if _, err := fmt.Fprintf(std.Out, "adopted group %s of %s%s\n", group, topic, deadLetters); err != nil {
 		return fmt.Errorf("write output: %w", err)
 	}
+	if group != topic {
+		return nil
+	}
+	return c.adoptRoutes(ctx, std, q, things)
+}
+
+// adoptRoutes adopts the routes among the things of a queue, and warns of all that stays dormant. It
+// leaves a route whose owner has lost a right: somebody may have meant to end it.
+func (c *adoptCmd) adoptRoutes(ctx context.Context, std *cli.Streams, q *queueClient, things owned.Things) error {
+	isOwnGroup := func(t owned.Thing) bool { return t.Kind == owned.Hold && t.Group == t.Topic }
+	at := slices.IndexFunc(things, isOwnGroup)
+	for _, t := range things {
+		sameOwner := at >= 0 && t.Owner == things[at].Owner
+		switch {
+		case t.Kind == owned.Link && t.Refusal == "" && (t.Deleted || sameOwner && t.Dormant == ""):
+			if err := c.Operator(q.kafka).Adopt(ctx, q.Queues, t); err != nil {
+				return fmt.Errorf("adopt %s: %w", t, err)
+			}
+			fmt.Fprintf(std.Out, "adopted %s\n", t)
+		case t.Dormant != "" && (t.Kind == owned.Link || t.Kind == owned.Schedule):
+			cli.Warnf(std, "%s stays dormant: %s; see `balsa user adopt --plan %s`",
+				t, t.Dormant, safetext.Arguments(t.Owner))
+		}
+	}
 	return nil
+}
+
+// thingsOf returns the owned things of a queue; none if the brokers do not tell them.
+func (q *queueClient) thingsOf(ctx context.Context, name string) (owned.Things, error) {
+	things, err := (&operator.Cluster{Client: q.kafka}).Owned(ctx, owned.Query{Topic: name})
+	if errors.Is(err, queue.ErrNoOwners) {
+		return nil, nil
+	}
+	return things, err
 }

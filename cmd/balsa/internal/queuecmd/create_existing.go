@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/alecthomas/kong"
@@ -20,6 +21,7 @@ import (
 func (c *CreateCmd) switchedOff(command *kong.Context) queue.Spec {
 	spec := c.Spec()
 	spec.Configs, spec.GroupConfigs = map[string]string{}, map[string]string{}
+	maps.Copy(spec.Configs, c.topicConfigs())
 	for _, element := range command.Path {
 		if element.Flag == nil {
 			continue
@@ -85,10 +87,8 @@ func (c *CreateCmd) tell(std *cli.Streams, found comparison) {
 		case c.JSON():
 		case d.Setting == "group":
 			fmt.Fprintf(std.Out, "added group %s\n", d.Group)
-		case d.Group == c.Name:
-			fmt.Fprintf(std.Out, "changed %s from %s to %s\n", d.Setting, d.Have, d.Want)
 		default:
-			fmt.Fprintf(std.Out, "changed %s of group %s from %s to %s\n", d.Setting, d.Group, d.Have, d.Want)
+			fmt.Fprintln(std.Out, "changed", changeText(c.Name, d))
 		}
 		if note, _ := operator.EffectOnStored(d); note != "" && !noted[note] {
 			noted[note] = true

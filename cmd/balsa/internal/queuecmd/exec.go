@@ -1,6 +1,7 @@
 package queuecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -54,6 +56,7 @@ type worker struct {
 	latest  sync.Map
 	running atomic.Int32 // number of running commands
 
+	idleSince    time.Time // when a command last ended
 	done, failed int
 	notRun       int   // first deliveries that ended with 126 or 127, since a command ended otherwise
 	unrunnable   error // why the command cannot be run at all
@@ -65,6 +68,7 @@ type outcome struct {
 	command    error // of the command
 	ack        error // of the acknowledgement
 	unrunnable bool  // the command would fail for every message
+	released   bool  // the command has released the message itself
 }
 
 // work runs the command for each message. It ends when it is interrupted, after --max messages, or
@@ -123,7 +127,7 @@ func (w *worker) interrupted(end context.CancelFunc) {
 }
 
 func (w *worker) run(ctx context.Context) error {
-	idleSince := time.Now() // when a command last ran
+	w.idleSince = time.Now()
 	for w.left != 0 {
 		w.drain(w.Parallel - 1)
 		for w.notRun >= maxNotRun && w.free < w.Parallel { // a slower command may still succeed
@@ -132,17 +136,14 @@ func (w *worker) run(ctx context.Context) error {
 		if w.unrunnable != nil || w.notRun >= maxNotRun {
 			return nil
 		}
-		messages, err := w.next(ctx, idleSince)
+		messages, err := w.next(ctx)
 		if err != nil {
 			return err
 		}
 		for _, message := range messages {
 			w.start(ctx, message)
 		}
-		switch {
-		case w.free < w.Parallel:
-			idleSince = time.Now()
-		case w.Wait != nil && time.Since(idleSince) >= w.Wait.Duration():
+		if w.free == w.Parallel && w.Wait != nil && time.Since(w.idleSince) >= w.Wait.Duration() {
 			return nil
 		}
 	}
@@ -150,13 +151,13 @@ func (w *worker) run(ctx context.Context) error {
 }
 
 // next receives a message for each command that can be started now.
-func (w *worker) next(ctx context.Context, idleSince time.Time) ([]queue.Message, error) {
+func (w *worker) next(ctx context.Context) ([]queue.Message, error) {
 	limit, wait := w.free, idleWait
 	if w.left > 0 {
 		limit = min(limit, w.left)
 	}
 	if w.Wait != nil {
-		wait = min(wait, max(0, w.Wait.Duration()-time.Since(idleSince)))
+		wait = min(wait, max(0, w.Wait.Duration()-time.Since(w.idleSince)))
 	}
 	if w.free < w.Parallel {
 		wait = workingWait
@@ -196,7 +197,7 @@ func (w *worker) start(ctx context.Context, message queue.Message) {
 
 // finish counts an outcome and prints its error.
 func (w *worker) finish(o outcome) {
-	w.free++
+	w.free, w.idleSince = w.free+1, time.Now()
 	if o.unrunnable {
 		w.unrunnable = o.command
 	}
@@ -211,6 +212,8 @@ func (w *worker) finish(o outcome) {
 		w.say("%s: %v", what, o.ack)
 	case o.command != nil:
 		w.say("%s: %v", what, o.command)
+	case o.released:
+		w.say("%s: released by the command, so it comes again", what)
 	}
 	if o.ack != nil || o.command != nil {
 		w.failed++
@@ -241,11 +244,11 @@ func (w *worker) handle(ctx context.Context, message queue.Message) outcome {
 		reason := strings.TrimSuffix(o.command.Error()+": "+lastLine, ": ")
 		a.failure = &queue.Failure{Reason: reason, Delay: w.retryDelay(message.Deliveries)}
 	}
-	if o.ack = w.acknowledgeOne(ctx, message, a); o.ack == nil {
-		return o
-	}
-	if lost != nil {
-		o.ack = lost
+	switch err := w.acknowledgeOne(ctx, message, a); {
+	case queueing.IsSpent(err) || queueing.IsSpent(lost):
+		o.released = true
+	case err != nil:
+		o.ack = cmp.Or(lost, err)
 	}
 	return o
 }
@@ -291,6 +294,9 @@ func (w *worker) extend(ctx context.Context, message queue.Message) (lost error)
 		if err != nil {
 			lost = err
 		}
+		if queueing.IsSpent(err) {
+			return err
+		}
 	}
 }
 
@@ -299,7 +305,7 @@ func (w *worker) acknowledgeOne(ctx context.Context, message queue.Message, a ac
 		return queue.ErrNotHeld
 	}
 	err := a.send(ctx, w.member, message.Receipt)[message.Receipt]
-	if errors.Is(err, kerr.InvalidRecordState) {
+	if errors.Is(err, kerr.InvalidRecordState) && !queueing.IsSpent(err) {
 		return queue.ErrNotHeld
 	}
 	return err

@@ -90,7 +90,7 @@ func (c *limitCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return q.explain(ctx, err)
 	}
 	if key == "" && c.limiting() {
-		defer notePartitions(std, q.spreadOf(ctx, c.Name).partitions, true, false)
+		defer notePartitions(std, q.partitionsOf(ctx, c.Name), true, false)
 	}
 	defer q.noteLimits(ctx, std, c.Name, before, limits)
 	other := func(l queue.Limit) bool { return key != "" && l.Key != "" && l.Key != key }

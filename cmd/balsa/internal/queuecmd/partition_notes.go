@@ -8,28 +8,20 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/keylimit"
-	"balsa/protocol"
 	"balsa/server/sqs"
 )
 
-// spread is how the messages of a queue are spread over partitions.
-type spread struct {
-	partitions int
-	gathers    bool // see protocol.TagGather
-}
-
-// spreadOf returns the zero value after an error. The caller's other requests report that.
-func (q *queueClient) spreadOf(ctx context.Context, name string) spread {
+// partitionsOf returns 0 after an error. The caller's other requests report that.
+func (q *queueClient) partitionsOf(ctx context.Context, name string) int {
 	ctx, cancel := q.limited(ctx)
 	defer cancel()
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	req.UnknownTags.Set(protocol.TagWantIsQueue, nil)
 	resp, err := req.RequestWith(ctx, q.kafka)
 	if err != nil || len(resp.Topics) != 1 {
-		return spread{}
+		return 0
 	}
-	return spread{len(resp.Topics[0].Partitions), protocol.HasTag(&resp.Topics[0].UnknownTags, protocol.TagGather)}
+	return len(resp.Topics[0].Partitions)
 }
 
 // limiting says whether a flag sets a limit that depends on the partitions of messages.

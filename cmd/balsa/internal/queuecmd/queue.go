@@ -17,6 +17,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -25,6 +26,7 @@ import (
 // Cmd is `balsa queue`.
 type Cmd struct {
 	Create      CreateCmd      `cmd:"" help:"Create a queue, with its groups and dead letters."`
+	Alter       alterCmd       `cmd:"" help:"Change settings of a queue."`
 	List        listCmd        `cmd:"" help:"List queues."`
 	Describe    describeCmd    `cmd:"" help:"Show the settings, workers and rates of a queue."`
 	Send        sendCmd        `cmd:"" help:"Send messages, now or to be delivered later."`
@@ -33,6 +35,7 @@ type Cmd struct {
 	Nack        nackCmd        `cmd:"" help:"Release messages to be delivered again, or reject them."`
 	Extend      extendCmd      `cmd:"" help:"Keep messages hidden from others for longer."`
 	Cancel      cancelCmd      `cmd:"" help:"Take back messages that nobody has received yet."`
+	Promote     promoteCmd     `cmd:"" help:"Make delayed messages due now."`
 	Peek        peekCmd        `cmd:"" help:"Show and find messages, without receiving them."`
 	Purge       purgeCmd       `cmd:"" help:"Delete all messages; shows how many unless --execute."`
 	Stats       statsCmd       `cmd:"" help:"Show how many messages wait, are in flight, delayed or dead."`
@@ -97,7 +100,7 @@ func (q *queueClient) explain(ctx context.Context, err error) error {
 	}
 	if none, ok := errors.AsType[*queue.NoDeadLettersError](err); ok {
 		if exchange := q.deadLetterExchange(ctx, none.Queue); exchange != "" {
-			return cli.Failf("`balsa exchange describe` shows its queues, and `balsa queue peek` their messages",
+			return cli.Failf("`balsa exchange describe` shows its queues; name the one that keeps them",
 				"the dead letters of queue %s go to %s", none.Queue, exchange)
 		}
 	}
@@ -168,6 +171,9 @@ func queueHint(err error) string {
 	}
 	if errors.Is(err, kerr.InvalidConfig) && unknownToBrokers.MatchString(err.Error()) {
 		return "some brokers do not know this setting; it works when all nodes have this release"
+	}
+	if queueing.IsFull(err) {
+		return operator.FullRemedy
 	}
 	if errors.Is(err, queue.ErrNotHeld) {
 		return notHeldHint

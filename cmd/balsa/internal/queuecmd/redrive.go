@@ -19,21 +19,22 @@ type redriveCmd struct {
 	connect.Connection
 	cli.Format
 	letterFilter
-	Name  string  `arg:"" help:"Queue whose dead letters to move back."`
-	To    string  `placeholder:"QUEUE" help:"Move them to this queue instead."`
-	Limit int     `short:"n" placeholder:"N" help:"Move N at most."`
-	Rate  float64 `placeholder:"N" help:"Move N a second at most."`
-	Plan  bool    `help:"Only show which would be moved."`
+	Name      string  `arg:"" help:"Queue whose dead letters to move back."`
+	To        string  `placeholder:"QUEUE" help:"Move them to this queue instead."`
+	Limit     int     `short:"n" placeholder:"N" help:"Move N at most."`
+	Rate      float64 `placeholder:"N" help:"Move N a second at most."`
+	Plan      bool    `help:"Only show which would be moved."`
+	AllGroups bool    `help:"Give them to every group of the queue."`
 }
 
 // Help is shown below the flags.
 func (c *redriveCmd) Help() string {
 	return `Each dead letter is sent to its queue again as a new message, without the headers that say why it died, and then
-acknowledged. So an interrupt can duplicate a message, but loses none. Every group of a fan-out queue gets it again. Dead
-letters that arrive meanwhile are not moved, so a message that fails again does not loop.
+acknowledged. So a crash can duplicate a message, but loses none. Only the group that gave it up gets it again.
+Dead letters that arrive meanwhile are not moved, so a message that fails again does not loop. Those that do not
+fit into a full queue stay.
 
-A queue with --unique stays unique: a dead letter is deleted as a duplicate if a later message with its id is not done. If
-another group still holds the very message that died, the dead letter stays for a later redrive.
+A queue with --unique stays unique: a dead letter is deleted if a later message with its id is not done.
 
 Examples:
   balsa queue redrive orders --reason expired --plan
@@ -58,7 +59,7 @@ func (c *redriveCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return c.plan(ctx, std, q, filter)
 	}
 	report, err := q.Redrive(ctx, c.Name, queue.RedriveOptions{
-		Filter: filter, To: c.To, Limit: c.Limit, Rate: c.Rate, Progress: c.progress(std),
+		Filter: filter, To: c.To, Limit: c.Limit, Rate: c.Rate, Progress: c.progress(std), AllGroups: c.AllGroups,
 	})
 	if len(report.From) == 0 { // nothing was begun
 		return q.explain(ctx, err)
@@ -106,6 +107,10 @@ func (c *redriveCmd) print(std *cli.Streams, report queue.Redriven) {
 	if report.Blocked > 0 {
 		fmt.Fprintf(std.Err, "%s left: the queue is unique, and another group is not done with the same message; "+
 			"redrive again when it is\n", human.Plural(int64(report.Blocked), "dead letter"))
+	}
+	if report.Orphaned > 0 {
+		fmt.Fprintf(std.Err, "%s cannot be moved without --all-groups: their group no longer reads the queue\n",
+			human.Plural(int64(report.Orphaned), "dead letter"))
 	}
 	tellTruncated(std, report.Truncated)
 	tellHomeless(std, report.Homeless)

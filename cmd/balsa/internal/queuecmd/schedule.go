@@ -11,7 +11,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/internal/rules/owned"
 	"balsa/protocol/queue"
 )
 
@@ -200,6 +202,11 @@ the owner. Look at the schedule first: the broker then sends its message with yo
 // Run sets the schedule as it is, which makes the user its owner.
 func (c *scheduleAdoptCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.act(ctx, std, func(ctx context.Context, q *queueClient, s queue.Schedule) (string, error) {
+		things, err := q.thingsOf(ctx, s.Queue)
+		other := func(t owned.Thing) bool { return t.Kind != owned.Schedule || t.Name != s.Name }
+		if err := cmp.Or(err, operator.MayAdopt(slices.DeleteFunc(things, other)...)); err != nil {
+			return "", err
+		}
 		return fmt.Sprintf("adopted schedule %s of queue %s", s.Name, s.Queue), q.SetSchedule(ctx, s)
 	})
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -71,17 +73,16 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		headers = append(headers, queue.DeduplicationID(c.ID))
 	}
-	if headers, err = c.addRules(headers); err != nil {
-		return err
-	}
-	later, err := c.when(time.Now())
+	now := time.Now()
+	later, err := c.when(now)
 	if err != nil {
 		return err
 	}
-	if err := c.checkHeaders(append(headers, later...)); err != nil {
-		return err
+	headers = slices.Concat(headers, c.rules(), later)
+	if err := queueing.CheckTyped(now, headers...); err != nil {
+		return cli.Usagef("see --delay, --at, --priority and --ttl; give each once, as a flag or a header", "%w", err)
 	}
-	// A queue is a topic, so `balsa produce` does the work: it sends standard input in large batches.
+	// `balsa produce` reads the input, and Queues.Send sends it.
 	producer := &recordcmd.ProduceCmd{
 		Connection: c.Connection, Format: c.Format, Topic: c.Name, Key: c.Key, KeySeparator: c.KeySeparator, Partition: -1, Compression: "none", Acks: "all",
 		Idempotent: true, Linger: time.Millisecond, MaxRecord: 1 << 20, DeliveryLimit: 30 * time.Second, Quiet: c.Quiet,
@@ -94,7 +95,7 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := producer.LoadSchemas(ctx, std, &c.Connection, c.SchemaFlags); err != nil {
 		return err
 	}
-	q, err := dialQueues(ctx, &c.Connection, append(options, kgo.RecordPartitioner(queue.Partitioner()))...)
+	q, err := dialQueues(ctx, &c.Connection, options...)
 	if err != nil {
 		return err
 	}
@@ -107,25 +108,10 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	tally := recordcmd.NewTally()
 	tally.Stored = func(record *kgo.Record) { c.acknowledged(std, record) }
-	flush := c.chooseDelivery(ctx, q, producer, tally)
-	sendErr := c.send(ctx, q.kafka, std, producer, append(headers, later...), tally)
-	flush()
-	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err))
+	flush := producer.DeliverTo(context.WithoutCancel(ctx), q.Queues, tally)
+	sendErr := c.send(ctx, q.kafka, std, producer, headers, tally)
+	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err, flush))
 	return c.finish(std, producer, tally, sendErr)
-}
-
-// chooseDelivery sets producer.Deliver. Call flush after the last message. Kafka's client is faster,
-// but cannot tell duplicates, so it sends only where there are none.
-func (c *sendCmd) chooseDelivery(
-	ctx context.Context, q *queueClient, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally,
-) (flush func()) {
-	whole := context.WithoutCancel(ctx)
-	gathers := c.Key == "" && q.spreadOf(ctx, c.Name).gathers // Kafka's client would spread the messages
-	if deduplicates, known := producer.Deduplicates(ctx, q.kafka); deduplicates || !known || c.IDs || gathers {
-		return producer.DeliverTo(whole, q.Queues, tally)
-	}
-	producer.Deliver = func(record *kgo.Record) { q.kafka.Produce(whole, record, tally.Done) }
-	return func() {}
 }
 
 // acknowledged notes the id of a message. With --ids it prints it.
@@ -176,43 +162,17 @@ func (c *sendCmd) when(now time.Time) ([]kgo.RecordHeader, error) {
 	return []kgo.RecordHeader{queue.DeliverAt(at)}, nil
 }
 
-// addRules appends the headers for --ttl and --priority.
-func (c *sendCmd) addRules(headers []kgo.RecordHeader) ([]kgo.RecordHeader, error) {
+// rules returns the headers for --ttl and --priority.
+func (c *sendCmd) rules() (headers []kgo.RecordHeader) {
 	if c.TTL != nil {
 		ms := strconv.AppendInt(nil, c.TTL.Duration().Milliseconds(), 10)
-		if _, ok := queueing.TTLMillis(ms); !ok {
-			return nil, cli.Usagef("", "--ttl can be 10 years at most")
-		}
 		headers = append(headers, kgo.RecordHeader{Key: queueing.TTLHeader, Value: ms})
 	}
-	if c.hasRank() {
-		headers = append(headers, kgo.RecordHeader{Key: queue.Normal.Header().Key, Value: []byte(c.Priority)})
-	} else if c.Priority != "" {
-		priority, err := queue.ParsePriority(c.Priority)
-		if err != nil {
-			return nil, cli.Usagef("", "--priority: %w", err)
-		}
-		headers = append(headers, priority.Header())
+	if c.Priority != "" {
+		level := strings.ToLower(strings.TrimSpace(c.Priority))
+		headers = append(headers, kgo.RecordHeader{Key: queue.Normal.Header().Key, Value: []byte(level)})
 	}
-	return headers, nil
-}
-
-// hasRank says whether --priority is a number.
-func (c *sendCmd) hasRank() bool {
-	_, err := strconv.ParseUint(c.Priority, 10, 8)
-	return err == nil
-}
-
-// checkHeaders refuses a --header that contradicts another flag. It sets c.ahead for a delay in a header.
-func (c *sendCmd) checkHeaders(headers []kgo.RecordHeader) error {
-	checker := queueing.HeaderChecker{Now: time.Now().UnixMilli(), Ranks: c.hasRank()}
-	for _, h := range headers {
-		if err := checker.Add([]byte(h.Key), h.Value); err != nil {
-			return cli.Usagef("give it only once, as a flag or as a header", "%w", err)
-		}
-	}
-	c.ahead = max(c.ahead, time.Duration(checker.Ahead())*time.Millisecond)
-	return nil
+	return headers
 }
 
 // check fails if the topic does not exist, because sending would create it. A delay or a priority
@@ -224,7 +184,7 @@ func (c *sendCmd) check(ctx context.Context, q *queueClient, needsQueue bool) er
 	if _, other := errors.AsType[*queue.NotQueueError](err); other && !needsQueue {
 		return nil
 	}
-	if err == nil {
+	if err == nil { // before any input is read
 		err = q.CheckDelay(ctx, c.ahead)
 	}
 	return q.explain(ctx, err)

@@ -80,6 +80,9 @@ func (c *statsCmd) Run(ctx context.Context, std *cli.Streams) error {
 		if s.High+s.Low > 0 {
 			fmt.Fprintf(std.Err, "%s: waiting by priority: %d high, %d normal, %d low\n", name, s.High, max(0, s.Waiting-s.High-s.Low), s.Low)
 		}
+		if s.Full != "" {
+			fmt.Fprintf(std.Err, "%s: %s; %s\n", name, operator.WhyFull(s.Full), operator.FullRemedy)
+		}
 		for _, line := range operator.WhyHeld(s.Held) {
 			fmt.Fprintf(std.Err, "%s: %s\n", name, line)
 		}

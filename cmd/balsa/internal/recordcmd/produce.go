@@ -111,11 +111,10 @@ func (c *ProduceCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if cli.IsTerminal(std.In) && c.Files[0] == "-" && !c.Quiet {
 		fmt.Fprintln(std.Err, "type one record per line; Ctrl-D ends")
 	}
-	flush := c.countDuplicates(ctx, std, client, headers, tally)
+	flush := c.chooseDelivery(ctx, std, client, tally)
 	readErr := c.sendFiles(ctx, client, std, total, headers, tally)
-	flush()
 	// An interrupt ends the reading. Records that were read are still delivered.
-	readErr = errors.Join(readErr, c.AwaitAcknowledgements(ctx, client, std.Err))
+	readErr = errors.Join(readErr, c.AwaitAcknowledgements(ctx, client, std.Err, flush))
 	return c.Finish(std, tally, readErr)
 }
 
@@ -179,7 +178,9 @@ func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error
 		if errors.Is(err, kerr.ClusterAuthorizationFailed) { // as in Kafka, a producer id needs `write` on some topic
 			err = &kafkaerr.Error{Err: err, Text: "this user may not write to " + c.Topic + ", nor to any other topic"}
 		}
-		if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message
+		if queueing.IsFull(err) {
+			hint = operator.FullRemedy
+		} else if errors.Is(err, kerr.PolicyViolation) && c.Deliver == nil { // Kafka's client drops the broker's message
 			err = kafkaerr.Explained(err,
 				"a limit is reached: on a queue's length, replicas, deduplication ids or producer ids")
 			hint = "`balsa doctor` and the node's log name the limit and its remedy"
@@ -193,17 +194,16 @@ func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error
 // ParseHeaders reads headers that are written as NAME=VALUE. It refuses a delay or a priority that a
 // queue would refuse or overlook.
 func ParseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
-	checker := queueing.HeaderChecker{Now: time.Now().UnixMilli()}
 	var headers []kgo.RecordHeader
 	for _, pair := range pairs {
 		name, value, ok := operator.CutPair(pair)
 		if !ok {
 			return nil, cli.Usagef("for example --header source=sensor-7", "header %q is not name=value", pair)
 		}
-		if err := checker.AddTyped(name, value); err != nil {
-			return nil, cli.Usagef("`balsa queue send` has --delay, --at and --priority", "%w", err)
-		}
 		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	if err := queueing.CheckTyped(time.Now(), headers...); err != nil {
+		return nil, cli.Usagef("`balsa queue send` has --delay, --at and --priority", "%w", err)
 	}
 	return headers, nil
 }

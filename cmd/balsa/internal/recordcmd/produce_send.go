@@ -87,13 +87,17 @@ const slowAnswer = 3 * time.Second
 
 // AwaitAcknowledgements waits until all records are delivered or have failed. The client reports a
 // failure only when the time for a record is over. So after slowAnswer the user is told the
-// problems of the cluster.
-func (c *ProduceCmd) AwaitAcknowledgements(ctx context.Context, client *kgo.Client, out io.Writer) error {
+// problems of the cluster. flush is that of DeliverTo.
+func (c *ProduceCmd) AwaitAcknowledgements(ctx context.Context, client *kgo.Client, out io.Writer, flush func()) error {
 	// Not ctx: after an interrupt, the records that were read are still delivered.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.DeliveryLimit+c.Timeout)
 	defer cancel()
 	flushed := make(chan error, 1)
-	go func() { flushed <- client.Flush(ctx) }()
+	go func() {
+		err := client.Flush(ctx)
+		flush()
+		flushed <- err
+	}()
 	var err error
 	select {
 	case err = <-flushed:

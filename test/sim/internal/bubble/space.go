@@ -92,25 +92,9 @@ func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
 			if isGarbage == nil {
 				isGarbage = s.Env.Garbage(w, since)
 			}
-			found := s.measure(id, batches, since, isGarbage)
-			if found.Size > found.Allowed() { // only then, because time may pass while logStart waits for a lock
-				found.Prefix = n.prefixSize(id, s.logStart(id))
-			}
-			s.judge(found, &at)
+			s.judge(s.measure(id, batches, since, isGarbage), &at)
 		}
 	}
-}
-
-// logStart returns the log start offset at the working leader of a partition, or 0 if it no longer leads.
-func (s *space) logStart(id raft.GroupID) batch.Offset {
-	if leader := s.node(int32(s.periods[id].Leader)).server(); leader != nil {
-		for _, l := range leader.Led() {
-			if l.ID == id {
-				return l.View().LogStart
-			}
-		}
-	}
-	return 0
 }
 
 func (s *space) judge(found check.Space, at *history.Event) {
@@ -226,21 +210,6 @@ func (n *node) batches(id raft.GroupID) (rewritten, others []batch.Batch) {
 		}
 	}
 	return rewritten, others
-}
-
-// prefixSize returns how many bytes of a replica's first segment lie below an offset.
-func (n *node) prefixSize(id raft.GroupID, below batch.Offset) (size int) {
-	files := n.segmentFiles(id)
-	if len(files) == 0 {
-		return 0
-	}
-	content, _ := n.disk.Files().ReadFile(files[0])
-	for h := range headers(content) {
-		if h.BaseOffset < below {
-			size += int(h.Length)
-		}
-	}
-	return size
 }
 
 // hasGeneration reports whether a file belongs to a segment that was rewritten.

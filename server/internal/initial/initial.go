@@ -1,8 +1,12 @@
-package server
+// Package initial creates the topics, queues and schedules that a node's configuration names. It never
+// changes or deletes existing ones, because the files of the nodes differ during a rolling restart.
+package initial
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -12,13 +16,13 @@ import (
 
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
+	"balsa/log/vfs"
 	"balsa/protocol/queue"
-	"balsa/server/access"
-	"balsa/server/acl"
+	"balsa/server/cluster"
 )
 
-// Initial are the topics, queues and schedules that a cluster has from its start on.
-type Initial struct {
+// Wanted are the topics, queues and schedules that a cluster has from its start on.
+type Wanted struct {
 	Topics    []Topic
 	Queues    []queue.Spec
 	Schedules []queue.Schedule
@@ -31,6 +35,8 @@ type Topic struct {
 	Replicas   int16 // of each partition
 	Configs    map[string]string
 }
+
+const createTimeoutMs = 5000
 
 // request returns the request that creates the topic.
 func (t *Topic) request(validateOnly bool) *kmsg.CreateTopicsRequest {
@@ -47,12 +53,12 @@ func (t *Topic) request(validateOnly bool) *kmsg.CreateTopicsRequest {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics, req.ValidateOnly, req.TimeoutMillis = append(req.Topics, topic), validateOnly, int32(leaderWait.Milliseconds())
+	req.Topics, req.ValidateOnly, req.TimeoutMillis = append(req.Topics, topic), validateOnly, createTimeoutMs
 	return req
 }
 
-// create creates the topic, unless it exists.
-func (t *Topic) create(ctx context.Context, client kmsg.Requestor, validateOnly bool) error {
+// Create creates the topic, unless it exists.
+func (t *Topic) Create(ctx context.Context, client kmsg.Requestor, validateOnly bool) error {
 	resp, err := t.request(validateOnly).RequestWith(ctx, client)
 	if err != nil {
 		return err
@@ -68,49 +74,69 @@ func (t *Topic) create(ctx context.Context, client kmsg.Requestor, validateOnly 
 	return err
 }
 
-// StartWith makes Run create the topics, queues and schedules that do not exist, before it lets clients
-// in. Otherwise the first client could create a topic of that name with other configs. Existing ones
-// are not changed: each difference is logged as a warning. Several brokers may start with the same
-// ones. Call it before Run.
-//
-// Run fails with a *queue.NotFoundError or a *queue.NotQueueError if a new schedule has no queue.
-func (s *Server) StartWith(i Initial) { s.stage.initial = i }
-
-// startup compares the cluster with Initial, and creates the missing things. Only createInitial
-// uses it.
-type startup struct {
-	*Server
-
-	initial *Initial
-	names   []configured   // of initial
-	history initialHistory // nil if the configuration has never named anything
-	queues  *queue.Queues
+// Config connects Create to a node. All fields are required.
+type Config struct {
+	Image          func() *cluster.Image
+	Resolver       *cluster.Resolver
+	WaitRegistered func(context.Context) error
+	Client         kmsg.Requestor // with the node's own rights
+	Queues         *queue.Queues  // of Client
+	FS             vfs.FS
+	DataDir        string
+	Logger         *slog.Logger
 }
 
-// createInitial creates the things of StartWith. It tries until it succeeds, a request is refused, or
-// ctx ends.
-func (s *Server) createInitial(ctx context.Context) {
-	defer close(s.stage.hasInitial)
-	start := &startup{Server: s, initial: &s.stage.initial, names: s.stage.initial.names(), history: s.readHistory()}
-	if len(start.names)+len(start.history) == 0 || s.controller.WaitRegistered(ctx) != nil {
-		return
+// startup is one call of Create.
+type startup struct {
+	Config
+
+	initial *Wanted
+	names   []configured // of initial
+	history history      // nil if the configuration has never named anything
+}
+
+// Create creates the things that are missing, and warns of those that differ. It tries until it
+// succeeds, a request is refused, or ctx ends. It returns only mistakes in wanted, and finds these
+// before it creates anything.
+func Create(ctx context.Context, wanted *Wanted, c Config) (mistake error) {
+	s := &startup{Config: c, initial: wanted, names: wanted.names()}
+	s.history = s.readHistory()
+	if len(s.names)+len(s.history) > 0 && s.WaitRegistered(ctx) == nil {
+		if mistake = s.checkSchedules(); mistake == nil {
+			s.run(ctx)
+		}
 	}
-	if s.stage.mistake = start.checkSchedules(); s.stage.mistake != nil {
-		return
+	return mistake
+}
+
+// deadLetterQueuesFirst orders queues so that none is created on the side, without its own options.
+func deadLetterQueuesFirst(specs []queue.Spec) (ordered []queue.Spec) {
+	added := make([]bool, len(specs))
+	var add func(name string)
+	add = func(name string) {
+		for i := range specs {
+			if specs[i].Name == name && !added[i] {
+				added[i] = true
+				add(cmp.Or(specs[i].DeadLetters, name+queue.DeadLetterSuffix))
+				ordered = append(ordered, specs[i])
+			}
+		}
 	}
-	start.queues = queue.New(s.Client(s.self()))
-	start.run(ctx)
+	for i := range specs {
+		add(specs[i].Name)
+	}
+	return ordered
 }
 
 func (s *startup) run(ctx context.Context) {
-	before, client := s.Image(), s.Client(s.self())
+	before := s.Image()
 	for _, t := range s.initial.Topics {
 		s.insist(ctx, t.Name, func() error {
 			if found := s.Image().TopicsByName[t.Name]; found != nil {
 				s.compareTopic(&t, found)
 				return nil
 			}
-			err := t.create(ctx, client, false)
+			err := t.Create(ctx, s.Client, false)
 			if err == nil {
 				s.noteCreation(configured{Kind: topicKind, Name: t.Name})
 			}
@@ -118,9 +144,9 @@ func (s *startup) run(ctx context.Context) {
 		})
 	}
 	var existing []queue.Spec
-	for _, spec := range s.initial.Queues {
+	for _, spec := range deadLetterQueuesFirst(s.initial.Queues) {
 		s.insist(ctx, spec.Name, func() error { return s.createQueue(ctx, spec) })
-		if s.resolver.IsQueue(before, spec.Name) {
+		if s.Resolver.IsQueue(before, spec.Name) {
 			existing = append(existing, spec)
 		}
 	}
@@ -129,14 +155,14 @@ func (s *startup) run(ctx context.Context) {
 	}
 	for _, spec := range existing {
 		if err := s.compareQueue(ctx, &spec); err != nil && ctx.Err() == nil {
-			s.logger.Warn("cannot compare a queue with the configuration", "queue", spec.Name, "err", err)
+			s.Logger.Warn("cannot compare a queue with the configuration", "queue", spec.Name, "err", err)
 		}
 	}
 	if ctx.Err() != nil {
 		return
 	}
 	s.warnOfDropped(func(group, name string) bool {
-		_, lacks := errors.AsType[*queue.GroupError](s.queues.Reads(ctx, group, name))
+		_, lacks := errors.AsType[*queue.GroupError](s.Queues.Reads(ctx, group, name))
 		return !lacks
 	})
 	s.writeHistory()
@@ -154,13 +180,13 @@ func groupsOf(spec *queue.Spec) []string {
 func (s *startup) createQueue(ctx context.Context, spec queue.Spec) error {
 	spec.Groups = groupsOf(&spec)
 	created := []configured{{Kind: queueKind, Name: spec.Name}}
-	err := s.queues.Exists(ctx, spec.Name)
+	err := s.Queues.Exists(ctx, spec.Name)
 	if _, missing := errors.AsType[*queue.NotFoundError](err); !missing {
 		var lacking []string
 		created = nil
 		for _, group := range spec.Groups {
 			if err == nil {
-				err = s.queues.Reads(ctx, group, spec.Name)
+				err = s.Queues.Reads(ctx, group, spec.Name)
 			}
 			if _, lacks := errors.AsType[*queue.GroupError](err); lacks {
 				lacking, err = append(lacking, group), nil
@@ -173,7 +199,7 @@ func (s *startup) createQueue(ctx context.Context, spec queue.Spec) error {
 		spec.Groups = lacking
 	}
 	spec.IfNotExists = true // another node may create it at the same time
-	if _, err = s.queues.Create(ctx, spec); err != nil {
+	if _, err = s.Queues.Create(ctx, spec); err != nil {
 		return err
 	}
 	for _, c := range created {
@@ -182,41 +208,21 @@ func (s *startup) createQueue(ctx context.Context, spec queue.Spec) error {
 	return nil
 }
 
-// initialMistake returns the mistake that createInitial has found in the configuration, or nil.
-func (s *Server) initialMistake() error {
-	select {
-	case <-s.stage.hasInitial:
-		return s.stage.mistake
-	default: // it looks for mistakes before it waits for anything
-		return nil
-	}
-}
-
 // insist repeats a creation that fails for a reason that may pass. One of them is that fewer
 // brokers have joined the cluster than a topic needs.
-func (s *Server) insist(ctx context.Context, name string, create func() error) {
+func (s *startup) insist(ctx context.Context, name string, create func() error) {
 	for warned := false; ctx.Err() == nil; timers.Sleep(ctx, time.Second) {
 		err := create()
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return
 		case !queue.Temporary(err) && !errors.Is(err, kerr.InvalidReplicationFactor):
-			s.logger.Error("cannot create a topic, queue or schedule of the configuration", "name", name, "err", err)
+			s.Logger.Error("cannot create a topic, queue or schedule of the configuration", "name", name, "err", err)
 			return
 		case !warned:
-			s.logger.Warn("cannot create a topic, queue or schedule of the configuration yet, trying again", "name", name, "err", err)
+			s.Logger.Warn("cannot create a topic, queue or schedule of the configuration yet, trying again",
+				"name", name, "err", err)
 			warned = true
 		}
 	}
-}
-
-// self returns the caller of the server's own requests: the first super user, if there is one.
-func (s *Server) self() access.Caller {
-	caller := access.Caller{Principal: acl.Anonymous, Host: "/127.0.0.1", ClientID: "balsa-server"}
-	if len(s.config.SuperUsers) > 0 {
-		if superUser, err := acl.ParsePrincipal(s.config.SuperUsers[0]); err == nil { // validated by config
-			caller.Principal = superUser
-		}
-	}
-	return caller
 }

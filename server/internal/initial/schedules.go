@@ -1,4 +1,4 @@
-package server
+package initial
 
 import (
 	"cmp"
@@ -25,7 +25,7 @@ func (s *startup) checkSchedules() error {
 	image := s.Image()
 	for _, wanted := range s.initial.Schedules {
 		if s.history.has(configured{scheduleKind, wanted.Name, wanted.Queue}) ||
-			s.resolver.IsQueue(image, wanted.Queue) {
+			s.Resolver.IsQueue(image, wanted.Queue) {
 			continue
 		}
 		makes := func(spec queue.Spec) bool {
@@ -37,7 +37,7 @@ func (s *startup) checkSchedules() error {
 		switch {
 		case slices.ContainsFunc(s.initial.Queues, makes):
 		case at >= 0 && queue.IsQueue(cmp.Or(s.initial.Topics[at].Configs[queue.ConfigCleanupPolicy],
-			s.resolver.BrokerValue(image, "log.cleanup.policy"))):
+			s.Resolver.BrokerValue(image, "log.cleanup.policy"))):
 		case at >= 0 || image.TopicsByName[wanted.Queue] != nil:
 			err = &queue.NotQueueError{Topic: wanted.Queue}
 		default:
@@ -58,7 +58,7 @@ func (s *startup) createSchedule(ctx context.Context, wanted *queue.Schedule) er
 	if err := wanted.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", kerr.InvalidConfig, err)
 	}
-	found, err := s.queues.Schedule(ctx, wanted.Queue, wanted.Name)
+	found, err := s.Queues.Schedule(ctx, wanted.Queue, wanted.Name)
 	_, noQueue := errors.AsType[*queue.NotFoundError](err)
 	_, other := errors.AsType[*queue.NotQueueError](err)
 	name := configured{scheduleKind, wanted.Name, wanted.Queue}
@@ -72,18 +72,18 @@ func (s *startup) createSchedule(ctx context.Context, wanted *queue.Schedule) er
 	case s.warnIfMoved(wanted):
 		return nil
 	default:
-		if err := s.queues.SetSchedule(ctx, *wanted); err != nil {
+		if err := s.Queues.SetSchedule(ctx, *wanted); err != nil {
 			return err
 		}
 		s.noteCreation(name)
 	}
 	if warning := schedule.Ambiguity(wanted.Cron); warning != "" {
-		s.logger.Warn("a schedule of the configuration may name another day than was meant",
+		s.Logger.Warn("a schedule of the configuration may name another day than was meant",
 			"schedule", wanted.Name, "queue", wanted.Queue, "reason", warning)
 	}
 	for _, twin := range s.twins(wanted) {
 		if !s.history.has(name) && !s.history.has(configured{scheduleKind, twin.Name, twin.Queue}) {
-			s.logger.Warn("another queue has a schedule with the name of a new one of the configuration; both send",
+			s.Logger.Warn("another queue has a schedule with the name of a new one of the configuration; both send",
 				"schedule", wanted.Name, "queue", wanted.Queue, "other", twin.Queue,
 				"remedy", deleteCommand(twin.Queue, twin.Name))
 		}
@@ -113,7 +113,7 @@ func (s *startup) warnIfMoved(wanted *queue.Schedule) bool {
 		if s.history.has(configured{scheduleKind, twin.Name, twin.Queue}) ||
 			s.history.has(configured{scheduleKind, wanted.Name, wanted.Queue}) ||
 			s.history == nil && twin.Cron == wanted.Cron && twin.Value == wanted.Value {
-			s.logger.Warn("a schedule stays on another queue than the configuration says, so that it does not run twice",
+			s.Logger.Warn("a schedule stays on another queue than the configuration says, so that it does not run twice",
 				"schedule", wanted.Name, "queue", twin.Queue, "configured", wanted.Queue,
 				"remedy", deleteCommand(twin.Queue, twin.Name)+" && "+createCommand(wanted))
 			return true
@@ -135,7 +135,7 @@ func (s *startup) compareSchedule(found, wanted *queue.Schedule) {
 	case pauseOnly:
 		remedy = scheduleCommand("resume", found.Queue, found.Name)
 	}
-	s.logger.Warn("a schedule differs from the configuration, and stays as it is",
+	s.Logger.Warn("a schedule differs from the configuration, and stays as it is",
 		"schedule", wanted.Name, "queue", wanted.Queue, "settings", strings.Join(differences, ","), "remedy", remedy)
 }
 

@@ -1,45 +1,56 @@
 package recordcmd
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/protocol"
 	"balsa/protocol/queue"
 )
 
-// Deduplicates says whether the topic exists and drops duplicates. known is false if the user may not
-// see that.
-func (c *ProduceCmd) Deduplicates(ctx context.Context, client *kgo.Client) (deduplicates, known bool) {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	topic, err := cli.LookAtTopic(ctx, client, c.Topic, false)
-	if err != nil || topic.NoController || !topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
-		return false, err != nil
+// isQueue is false after an error. Unlike Queues.Exists, it asks for no configs of a stream: a refusal
+// would go into the audit log.
+func isQueue(ctx context.Context, client *kgo.Client, topic string) bool {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	req.UnknownTags.Set(protocol.TagWantIsQueue, nil)
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil || len(resp.Topics) != 1 {
+		return false
 	}
-	configs, err := cli.TopicConfigs(ctx, c.Operator(client), c.Topic)
-	by := configs.All[queue.ConfigDeduplication]
-	return by != "" && by != "none", err == nil
+	n, _ := protocol.CountTag(&resp.Topics[0].UnknownTags, protocol.TagIsQueue)
+	return n == 1
 }
 
-// countDuplicates lets `balsa produce` send through package queue if the topic may drop duplicates. If
-// a flag needs Kafka's client, it warns instead. Call flush after the last record.
-func (c *ProduceCmd) countDuplicates(
-	ctx context.Context, std *cli.Streams, client *kgo.Client, headers []kgo.RecordHeader, tally *Tally,
+// topicConfigs returns nil if the topic is missing, or the user may not see its configs.
+func (c *ProduceCmd) topicConfigs(ctx context.Context, client *kgo.Client) map[string]string {
+	topic, err := cli.LookAtTopic(ctx, client, c.Topic, false)
+	if err != nil || topic.NoController || !topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
+		return nil
+	}
+	configs, _ := cli.TopicConfigs(ctx, c.Operator(client), c.Topic)
+	return configs.All
+}
+
+// chooseDelivery lets `balsa produce` send to a queue as `balsa queue send` does, unless a flag needs
+// Kafka's client. Call flush after the last record.
+func (c *ProduceCmd) chooseDelivery(
+	ctx context.Context, std *cli.Streams, client *kgo.Client, tally *Tally,
 ) (flush func()) {
-	hasID := slices.ContainsFunc(headers, func(h kgo.RecordHeader) bool { return h.Key == queue.DeduplicationID("").Key })
-	deduplicates, known := c.Deduplicates(ctx, client)
+	limited, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	queues := queue.New(client)
+	queues.Patience = c.DeliveryLimit
 	switch {
-	case !deduplicates && (known || !hasID):
+	case !isQueue(limited, client, c.Topic):
 	case c.Partition < 0 && c.Input != inputJSON && c.Compression == "none" && c.Acks == "all":
-		queues := queue.New(client)
-		queues.Patience = c.DeliveryLimit
 		return c.DeliverTo(context.WithoutCancel(ctx), queues, tally)
-	case deduplicates:
+	case cmp.Or(c.topicConfigs(limited, client)[queue.ConfigDeduplication], "none") != "none":
 		cli.Warnf(std, "topic %s stores no duplicates, but with --partition, --input json, --compression or --acks "+
 			"this command cannot tell them, and counts them as produced", c.Topic)
 	}
@@ -52,9 +63,9 @@ const (
 	maxWaitingBytes   = 8 << 20
 )
 
-// DeliverTo sets c.Deliver, so that records go through Queues.Send. Only that learns which records were
-// duplicates: Kafka's client numbers the records of a batch as if all were stored. Call flush after the
-// last record.
+// DeliverTo sets c.Deliver, so that records go through Queues.Send. Kafka's client knows neither
+// the partitions that a queue wants, nor which records were duplicates or did not fit. Call flush after
+// the last record.
 func (c *ProduceCmd) DeliverTo(ctx context.Context, queues *queue.Queues, tally *Tally) (flush func()) {
 	waiting := make(chan *kgo.Record, maxWaitingRecords)
 	var unsent sync.WaitGroup

@@ -1,4 +1,4 @@
-package server
+package initial
 
 import (
 	"encoding/json"
@@ -41,15 +41,15 @@ type historyEntry struct {
 	Created uint64 `json:"created,omitempty"` // of a schedule: see schedule.Stored
 }
 
-// initialHistory is the content of historyFile.
-type initialHistory []historyEntry
+// history is the content of historyFile.
+type history []historyEntry
 
-func (h initialHistory) has(c configured) bool {
+func (h history) has(c configured) bool {
 	return slices.ContainsFunc(h, func(e historyEntry) bool { return e.configured == c })
 }
 
 // names returns the things that i names.
-func (i *Initial) names() (all []configured) {
+func (i *Wanted) names() (all []configured) {
 	for _, t := range i.Topics {
 		all = append(all, configured{Kind: topicKind, Name: t.Name})
 	}
@@ -78,20 +78,20 @@ func lookUp(image *cluster.Image, c configured) (historyEntry, bool) {
 	return historyEntry{configured: c}, image.TopicsByName[c.Name] != nil
 }
 
-func (s *Server) readHistory() (h initialHistory) {
-	content, err := s.platform.FS.ReadFile(filepath.Join(s.config.DataDir, historyFile))
+func (s *startup) readHistory() (h history) {
+	content, err := s.FS.ReadFile(filepath.Join(s.DataDir, historyFile))
 	if err == nil {
 		err = json.Unmarshal(content, &h)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.logger.Warn("cannot read what the configuration named at the last start", "file", historyFile, "err", err)
+		s.Logger.Warn("cannot read what the configuration named at the last start", "file", historyFile, "err", err)
 	}
 	return h
 }
 
 // writeHistory notes the things of the configuration, and the dropped schedules that still run.
 func (s *startup) writeHistory() {
-	image, next := s.Image(), initialHistory{}
+	image, next := s.Image(), history{}
 	for _, c := range s.names {
 		if e, exists := lookUp(image, c); exists || s.history.has(c) {
 			next = append(next, e)
@@ -102,13 +102,13 @@ func (s *startup) writeHistory() {
 		return
 	}
 	content, _ := json.Marshal(next) // texts and numbers cannot fail
-	if err := platform.ReplaceFile(s.platform.FS, filepath.Join(s.config.DataDir, historyFile), content); err != nil {
-		s.logger.Warn("cannot note what the configuration names", "err", err)
+	if err := platform.ReplaceFile(s.FS, filepath.Join(s.DataDir, historyFile), content); err != nil {
+		s.Logger.Warn("cannot note what the configuration names", "err", err)
 	}
 }
 
 // dropped returns the things that have left the configuration, and still exist.
-func (s *startup) dropped() initialHistory {
+func (s *startup) dropped() history {
 	image := s.Image()
 	return slices.DeleteFunc(slices.Clone(s.history), func(e historyEntry) bool {
 		now, exists := lookUp(image, e.configured)
@@ -124,7 +124,7 @@ func (s *startup) warnOfDropped(reads func(group, queue string) bool) {
 	for _, e := range s.dropped() {
 		switch name := safetext.Arguments(e.Name); {
 		case e.Kind == scheduleKind:
-			s.logger.Warn(message, e.Kind, e.Name, "queue", e.Queue, "remedy", deleteCommand(e.Queue, e.Name))
+			s.Logger.Warn(message, e.Kind, e.Name, "queue", e.Queue, "remedy", deleteCommand(e.Queue, e.Name))
 		case e.Kind == groupKind:
 			remedy := "balsa group delete " + name
 			same := func(c configured) bool { return c.Kind == groupKind && c.Name == e.Name }
@@ -134,10 +134,10 @@ func (s *startup) warnOfDropped(reads func(group, queue string) bool) {
 					safetext.Flag("--group", e.Name) + " " + safetext.Flag("--topic", e.Queue)
 			}
 			if inFile(queueKind, e.Queue) && reads(e.Name, e.Queue) {
-				s.logger.Warn(message, e.Kind, e.Name, "queue", e.Queue, "remedy", remedy)
+				s.Logger.Warn(message, e.Kind, e.Name, "queue", e.Queue, "remedy", remedy)
 			}
 		case !inFile(topicKind, e.Name) && !inFile(queueKind, e.Name):
-			s.logger.Warn(message, e.Kind, e.Name, "remedy", "balsa "+e.Kind+" delete "+name)
+			s.Logger.Warn(message, e.Kind, e.Name, "remedy", "balsa "+e.Kind+" delete "+name)
 		}
 	}
 }
@@ -150,9 +150,9 @@ func (s *startup) noteCreation(c configured) {
 		attrs = append(attrs, "queue", c.Queue)
 	}
 	if s.history.has(c) {
-		s.logger.Warn("created something again that was deleted, because the configuration names it",
+		s.Logger.Warn("created something again that was deleted, because the configuration names it",
 			append(attrs, "remedy", "take it out of the configuration of all nodes, and then delete it")...)
 	} else {
-		s.logger.Info("created something that the configuration names", attrs...)
+		s.Logger.Info("created something that the configuration names", attrs...)
 	}
 }

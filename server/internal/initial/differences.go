@@ -1,4 +1,4 @@
-package server
+package initial
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/client/operator"
 	"balsa/internal/keylimit"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
@@ -31,7 +32,7 @@ func (s *startup) compareTopic(wanted *Topic, t *cluster.Topic) {
 	req.Resources = []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name},
 	}
-	for _, config := range s.resolver.DescribeConfigs(s.Image(), req).Resources[0].Configs {
+	for _, config := range s.Resolver.DescribeConfigs(s.Image(), req).Resources[0].Configs {
 		if config.Value == nil {
 			continue
 		}
@@ -54,7 +55,7 @@ func (s *startup) compareTopic(wanted *Topic, t *cluster.Topic) {
 // compareQueue warns of each setting in which an existing queue differs from the configuration.
 func (s *startup) compareQueue(ctx context.Context, spec *queue.Spec) error {
 	for i, group := range groupsOf(spec) {
-		differences, err := s.queues.Differences(ctx, s.withDefaults(*spec, group))
+		differences, err := s.Queues.Differences(ctx, s.withDefaults(*spec, group))
 		if err != nil {
 			return err
 		}
@@ -105,7 +106,10 @@ func (s *startup) withDefaults(spec queue.Spec, group string) queue.Spec {
 			ofGroup[config] = ""
 		}
 	}
-	defaults := s.resolver.ShareConfig(empty, group, true)
+	if len(s.Resolver.DeadLetterSources(image)[group]) > 0 {
+		delete(ofGroup, queue.ConfigMaxDeliveries) // a dead-letter queue has another default
+	}
+	defaults := s.Resolver.ShareConfig(empty, group, true)
 	for config, value := range map[string]int64{
 		queue.ConfigVisibility:    defaults.LockDuration.Milliseconds(),
 		queue.ConfigMaxDeliveries: int64(defaults.DeliveryLimit),
@@ -123,6 +127,13 @@ func (s *startup) withDefaults(spec queue.Spec, group string) queue.Spec {
 		!strings.HasSuffix(spec.Name, queue.DeadLetterSuffix):
 		spec.DeadLetters = spec.Name + queue.DeadLetterSuffix
 	}
+	impliedTopic, impliedGroup := queueing.ImpliedConfigs(spec.Name)
+	if spec.Deduplicate == "" {
+		maps.Copy(ofTopic, impliedTopic)
+	}
+	if group == spec.Name {
+		maps.Copy(ofGroup, impliedGroup)
+	}
 	maps.Copy(ofTopic, spec.Configs)
 	maps.Copy(ofGroup, spec.GroupConfigs)
 	spec.Groups, spec.Configs, spec.GroupConfigs = []string{group}, ofTopic, ofGroup
@@ -130,7 +141,7 @@ func (s *startup) withDefaults(spec queue.Spec, group string) queue.Spec {
 }
 
 func (s *startup) warnOfDifference(kind, name string, d queue.Difference, command string) {
-	s.logger.Warn("a topic or queue differs from the configuration, and stays as it is",
+	s.Logger.Warn("a topic or queue differs from the configuration, and stays as it is",
 		kind, name, "difference", d.String(), "remedy", command)
 }
 

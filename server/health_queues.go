@@ -19,19 +19,30 @@ func (s *Server) misplaced() map[string]keylimit.Misplaced {
 	return topics
 }
 
-// maxMisplacedTopics bounds the topics that the health of a node names.
-const maxMisplacedTopics = 100
+// maxNamedTopics bounds the topics that the health of a node names.
+const maxNamedTopics = 100
 
 // queueHealth returns nil if the queues have no problem.
 func (s *Server) queueHealth() *protocol.QueueHealth {
-	h := &protocol.QueueHealth{Misplaced: map[string]protocol.Misplaced{}}
+	h := &protocol.QueueHealth{Misplaced: map[string]protocol.Misplaced{}, Full: s.fullQueues()}
 	for topic, m := range s.misplaced() {
-		if len(h.Misplaced) < maxMisplacedTopics {
+		if len(h.Misplaced) < maxNamedTopics {
 			h.Misplaced[topic] = protocol.Misplaced(m)
 		}
 	}
-	if len(h.Misplaced) == 0 {
+	if len(h.Misplaced)+len(h.Full) == 0 {
 		return nil
 	}
 	return h
+}
+
+// fullQueues returns the overflow modes of the queues of which this node leads a full partition.
+func (s *Server) fullQueues() map[string]string {
+	full := map[string]string{}
+	for _, p := range s.manager.Queues() {
+		if overflow := p.Delivery().Overflow(); overflow != "" && len(full) < maxNamedTopics {
+			full[p.Topic] = overflow
+		}
+	}
+	return full
 }

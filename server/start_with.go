@@ -1,0 +1,68 @@
+package server
+
+import (
+	"context"
+
+	"balsa/protocol/queue"
+	"balsa/server/access"
+	"balsa/server/acl"
+	"balsa/server/internal/initial"
+)
+
+// Initial are the topics, queues and schedules that a cluster has from its start on.
+type Initial struct {
+	Topics    []Topic
+	Queues    []queue.Spec
+	Schedules []queue.Schedule
+}
+
+// Topic describes a topic to create. The cluster's defaults apply to numbers that are not positive.
+type Topic struct {
+	Name       string
+	Partitions int32
+	Replicas   int16 // of each partition
+	Configs    map[string]string
+}
+
+// StartWith makes Run create the topics, queues and schedules that do not exist, before it lets clients
+// in. Otherwise the first client could create a topic of that name with other configs. Existing ones
+// are not changed: each difference is logged as a warning. Several brokers may start with the same
+// ones. Call it before Run.
+//
+// Run fails with a *queue.NotFoundError or a *queue.NotQueueError if a new schedule has no queue.
+func (s *Server) StartWith(i Initial) { s.stage.initial = i }
+
+// createInitial creates the things of StartWith.
+func (s *Server) createInitial(ctx context.Context) {
+	defer close(s.stage.hasInitial)
+	wanted := initial.Wanted{Queues: s.stage.initial.Queues, Schedules: s.stage.initial.Schedules}
+	for _, t := range s.stage.initial.Topics {
+		wanted.Topics = append(wanted.Topics, initial.Topic(t))
+	}
+	client := s.Client(s.self())
+	s.stage.mistake = initial.Create(ctx, &wanted, initial.Config{
+		Image: s.Image, Resolver: s.resolver, WaitRegistered: s.controller.WaitRegistered,
+		Client: client, Queues: queue.New(client), FS: s.platform.FS, DataDir: s.config.DataDir, Logger: s.logger,
+	})
+}
+
+// initialMistake returns the mistake that createInitial has found in the configuration, or nil.
+func (s *Server) initialMistake() error {
+	select {
+	case <-s.stage.hasInitial:
+		return s.stage.mistake
+	default: // it looks for mistakes before it waits for anything
+		return nil
+	}
+}
+
+// self returns the caller of the server's own requests: the first super user, if there is one.
+func (s *Server) self() access.Caller {
+	caller := access.Caller{Principal: acl.Anonymous, Host: "/127.0.0.1", ClientID: "balsa-server"}
+	if len(s.config.SuperUsers) > 0 {
+		if superUser, err := acl.ParsePrincipal(s.config.SuperUsers[0]); err == nil { // validated by config
+			caller.Principal = superUser
+		}
+	}
+	return caller
+}
