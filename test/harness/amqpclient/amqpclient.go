@@ -102,6 +102,11 @@ func Dial(t testing.TB, o Options) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	return Open(t, socket, o)
+}
+
+// Open is Dial for a socket that is connected already.
+func Open(t testing.TB, socket net.Conn, o Options) (*Conn, error) {
 	if o.TLS != nil {
 		socket = tls.Client(socket, o.TLS)
 	}
