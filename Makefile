@@ -91,7 +91,7 @@ test: ## run the unit tests, the random ones with few seeds, and the binary once
 	$(GOTEST) -short $(SLOW) $(PACKAGES)
 
 e2e: build ## run the end-to-end tests, the commands of the manual, and a program that embeds balsa
-	$(SUITE) -timeout $(TIMEOUT) -tags e2e -short -parallel 4 $(addprefix ./test/,e2e teams amqp acl conversation)
+	$(SUITE) -timeout $(TIMEOUT) -tags e2e -short -parallel 4 $(addprefix ./test/,e2e teams rules amqp acl conversation)
 	$(SUITE) -timeout $(TIMEOUT) -tags e2e -run '^TestCut' ./cmd/balsa
 	cd test/embedding && $(GOTEST) ./...
 
