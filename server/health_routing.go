@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 
 	"balsa/internal/rules/routing"
 	"balsa/protocol"
@@ -25,10 +26,15 @@ func (s *Server) routingHealth() *protocol.RoutingHealth {
 		dormant = s.guard.owners.Rule().Dormant
 	}
 	add := func(list *[]string, entry routing.Entry, l routing.Link, reason string) {
-		if reason != "" && len(*list) == maxRoutingProblems {
+		if reason == "" {
+			return
+		}
+		switch text := droppedAt(entry, l) + ": " + reason; {
+		case slices.Contains(*list, text): // a binding with another key
+		case len(*list) == maxRoutingProblems:
 			h.More++
-		} else if reason != "" {
-			*list = append(*list, droppedAt(entry, l)+": "+reason)
+		default:
+			*list = append(*list, text)
 		}
 	}
 	for entry := range image.Routing.All() {

@@ -1,15 +1,21 @@
 package server
 
 import (
+	"time"
+
 	"balsa/internal/keylimit"
 	"balsa/server/delivery"
 	"balsa/server/metrics"
 	"balsa/server/partition"
 )
 
+// maxCounting keeps a scrape within Prometheus's default timeout. After it, all unread records count
+// as waiting.
+const maxCounting = 3 * time.Second
+
 // queueDepths adds up the share groups of the partitions that this node leads.
 func (s *Server) queueDepths() metrics.Queues {
-	sums := depthSums{at: map[[2]string]int{}}
+	sums, began := depthSums{at: map[[2]string]int{}}, time.Now()
 	// A topic gets a number only where it has a leader. Otherwise 0 would stand for unknown.
 	letters, sources := map[string]int64{}, s.resolver.DeadLetterSources(s.Image())
 	for _, p := range s.manager.Partitions() {
@@ -19,7 +25,9 @@ func (s *Server) queueDepths() metrics.Queues {
 		start, end, _ := p.Offsets()
 		undone := int64(end - start)
 		for _, d := range p.Delivery().Depths() {
-			countUnread(p, &d)
+			if d.Waiting > 0 && time.Since(began) < maxCounting {
+				countUnread(p, &d)
+			}
 			sums.add(p, &d)
 			if d.Group == p.Topic { // redrives read dead letters as this group
 				undone = d.Waiting + d.InFlight + d.Delayed
@@ -39,9 +47,6 @@ func (s *Server) queueDepths() metrics.Queues {
 // countUnread corrects a depth for the records that the group has not read: they may be delayed,
 // unwanted or duplicates. It uses the counts of `balsa queue stats`.
 func countUnread(p *partition.Partition, d *delivery.Depth) {
-	if d.Waiting == 0 {
-		return
-	}
 	if n, err := p.Delivery().Progress(d.Group, 0); err == nil {
 		d.Waiting, d.InFlight, d.Delayed = max(n.Lag-n.InFlight-n.Delayed, 0), n.InFlight, n.Delayed
 		d.DeadLettering = n.DeadLettering

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -156,7 +157,9 @@ func cutOperations() []cutOperation {
 			name: "ResetLimit", given: cutSteps(fanOut, withLimit), atomic: true,
 			run: func(n *cutNode) error { return n.app().ResetLimit(n.ctx, "jobs", "", cutLimit.Key) },
 		},
-		{name: "Cancel", given: fanOut, done: "cancelled before", run: cutCancel},
+		{name: "Cancel", given: fanOut, done: "cancelled before", run: cutMessage((*queue.Queues).Cancel)},
+		{name: "CancelRunning", given: fanOut, done: "cancelled", run: cutMessage((*queue.Queues).CancelRunning)},
+		{name: "Promote", given: withDelayedJob, run: cutMessage((*queue.Queues).Promote)},
 		{name: "Redrive", given: dead, resends: true, run: cutRedrive(queue.RedriveOptions{})},
 		{
 			name:  "Redrive with deduplication",
@@ -175,6 +178,10 @@ func cutOperations() []cutOperation {
 		{
 			name: "Adopt", given: plain, atomic: true,
 			run: func(n *cutNode) error { return errorOf(n.app().Adopt(n.ctx, "jobs", "jobs")) },
+		},
+		{
+			name: "AdoptHold", given: plain, atomic: true,
+			run: func(n *cutNode) error { return n.app().AdoptHold(n.ctx, "jobs", "jobs") },
 		},
 		{
 			name: "CreateSchedule", given: bare, atomic: true, done: "exists already",
@@ -203,6 +210,8 @@ func cutOperations() []cutOperation {
 
 		{name: "command queue create", run: byCommand("queue create jobs --visibility 2m", "--if-not-exists")},
 		{name: "command queue adopt", given: plain, partial: true, run: byCommand("queue adopt jobs jobs.dead")},
+		{name: "command queue alter", given: bare, run: byCommand("queue alter jobs --dead-letters failed --ttl 1d")},
+		{name: "command user adopt", given: cutSteps(declared, withSchedule), run: byCommand("user adopt root")},
 		{name: "command group delete", given: fanOut, done: gone, run: byCommand("group delete b")},
 		{
 			name: "command group delete with member", given: cutSteps(fanOut, withMember("b", "jobs")), refused: true,
@@ -297,12 +306,14 @@ func cutRedrive(o queue.RedriveOptions) cutStep {
 }
 
 // cutCancel cancels the first job.
-func cutCancel(n *cutNode) error {
-	results, err := n.app().Cancel(n.ctx, queue.ID{Queue: "jobs"})
-	if err != nil {
-		return err
+func cutMessage(change func(*queue.Queues, context.Context, ...queue.ID) ([]queue.Cancellation, error)) cutStep {
+	return func(n *cutNode) error {
+		results, err := change(n.app(), n.ctx, queue.ID{Queue: "jobs"})
+		if err != nil {
+			return err
+		}
+		return results[0].Err
 	}
-	return results[0].Err
 }
 
 func cutSchedule(cron string) queue.Schedule {
@@ -361,6 +372,12 @@ func withProgress(groups ...string) cutStep {
 		}
 		return nil
 	}
+}
+
+func withDelayedJob(n *cutNode) error {
+	n.must(errorOf(n.root.Create(n.ctx, queue.Spec{Name: "jobs", Groups: []string{"a", "b"}})))
+	delay := []kgo.RecordHeader{queue.Delay(time.Hour)}
+	return n.root.Send(n.ctx, "jobs", &kgo.Record{Value: []byte("later"), Headers: delay}).FirstErr()
 }
 
 func withDeadLetters(n *cutNode) error {

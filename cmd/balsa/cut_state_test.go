@@ -75,6 +75,9 @@ func (n *cutNode) state() cutState {
 					continue
 				}
 				add("job", name, group, string(job.Value))
+				if job.State == queue.Delayed {
+					add("delay", name, group, string(job.Value))
+				}
 				if job.State == queue.InFlight {
 					add("lock", name, group, string(job.Value))
 				}

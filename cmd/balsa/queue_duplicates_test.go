@@ -67,8 +67,7 @@ func TestRedriveKeepsUniqueness(t *testing.T) {
 	k.must("", "queue", "create", "fan", "-p", "1", "--unique", "-g", "a", "-g", "b")
 	k.must("", "queue", "send", "fan", "--deduplication-id", "a", "job")
 	k.reject("fan", "a", 1)
-	k.says("", "queue redrive fan", "moved 0", "1 dead letter left", "!duplicate")
-	k.says("", "queue receive fan -g b --ack", "job")
+	k.says("", "queue redrive fan --all-groups", "moved 0", "1 dead letter left", "!duplicate")
 	k.says("", "queue redrive fan", "moved 1", "!left")
 	k.says("", "queue receive fan -g a --ack", "job")
 

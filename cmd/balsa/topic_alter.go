@@ -53,6 +53,11 @@ func (c *topicAlterCmd) Run(ctx context.Context, std *cli.Streams) error {
 				"%w", err)
 		}
 	}
+	if changesConfigs && c.Partitions != nil {
+		if err := cluster.CheckGrow(ctx, c.Name, *c.Partitions); err != nil {
+			return err
+		}
+	}
 	if err := c.checkDeleted(ctx, cluster); err != nil {
 		return err
 	}

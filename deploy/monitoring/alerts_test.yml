@@ -68,6 +68,7 @@ tests:
     input_series:
       - {series: 'balsa_queue_oldest_message_timestamp_seconds{job="balsa", instance="a", group="jobs", topic="jobs"}', values: 0x120}
       - {series: 'balsa_dead_letters{job="balsa", instance="a", topic="jobs.dead"}', values: 2x120}
+      - {series: 'balsa_amqp_messages_total{job="balsa", instance="a", event="dormant"}', values: 0x65 1x55}
       - {series: 'balsa_disk_full_in_seconds{job="balsa", instance="a"}', values: 86400x120}
       - {series: 'balsa_disk_free_bytes{job="balsa", instance="a"}', values: 1000x119 0}
     alert_rule_test:
@@ -82,6 +83,13 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: balsa, topic: jobs.dead}
             exp_annotations: {summary: "jobs.dead has 2 dead letters."}
+      - {eval_time: 60m, alertname: BalsaDormantBinding, exp_alerts: []}
+      - eval_time: 70m
+        alertname: BalsaDormantBinding
+        exp_alerts:
+          - exp_labels: {severity: warning, job: balsa}
+            exp_annotations:
+              summary: "Messages miss a queue, because the owner of its binding lacks a right. Run balsa doctor."
       - eval_time: 70m
         alertname: BalsaDiskFillsUp
         exp_alerts:

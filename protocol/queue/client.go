@@ -12,6 +12,7 @@ import (
 
 	"balsa/internal/extension"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/log/batch"
 )
 
 // Client sends requests to a cluster. *kgo.Client implements it. So does *gateway.Client, which
@@ -30,6 +31,8 @@ type Queues struct {
 	// should be longer than an election takes. Set it before the first call; 0 means
 	// DefaultPatience.
 	Patience time.Duration
+	// Compression is the codec of the batches that Send makes. Set it before the first call.
+	Compression batch.Codec
 
 	client kmsg.Requestor
 	broker func(id int32) kmsg.Requestor // Client.Broker

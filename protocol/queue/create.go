@@ -105,9 +105,7 @@ func (c *creation) chooseDeadLetters(ctx context.Context) error {
 	}
 	switch found := distinct(topics, spec.Groups); len(found) {
 	case 0:
-		if slices.ContainsFunc(spec.Groups, func(group string) bool { return !c.setUp[group] }) {
-			spec.DeadLetters = spec.Name + DeadLetterSuffix
-		}
+		spec.DeadLetters = spec.Name + DeadLetterSuffix
 	case 1:
 		spec.DeadLetters, c.routed = found[0], topics
 		return c.inherit(ctx)
@@ -205,7 +203,16 @@ func (c *creation) validate(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.setUpGroups(ctx, true)
+	if err := c.setUpGroups(ctx, true); err != nil {
+		return err
+	}
+	for _, group := range c.spec.Groups {
+		copies := !created.Existed && group == c.spec.Name && c.groupConfigs(group)[ConfigDeadLetters] != ""
+		if err := c.maySubscribe(ctx, group, c.spec.Name, copies); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ensureDeadLetters creates a dead-letter topic and its group, unless they exist. The client needs no
@@ -215,7 +222,13 @@ func (c *creation) ensureDeadLetters(ctx context.Context, topic string, validate
 	if err != nil {
 		return err
 	}
-	if err = c.subscribeDeadLetters(ctx, topic, validateOnly); created.Existed {
+	if validateOnly || created.Existed {
+		err = c.maySubscribe(ctx, topic, topic, false)
+	}
+	if err == nil {
+		err = c.subscribeDeadLetters(ctx, topic, validateOnly)
+	}
+	if created.Existed {
 		return unlessDenied(err)
 	}
 	return err
@@ -331,7 +344,15 @@ func (c *creation) undo(ctx context.Context, err error) error {
 		return &PartialError{err}
 	}
 	groups, failed := c.shareGroups(ctx)
-	if failed != nil || c.deleteQueues(ctx, groups, c.made...) != nil {
+	if failed != nil {
+		return &PartialError{err}
+	}
+	for _, group := range c.spec.Groups {
+		if len(groups[group]) == 0 { // it may have its configs, although it reads nothing yet
+			groups[group] = States{c.spec.Name: {0: {}}}
+		}
+	}
+	if c.deleteQueues(ctx, groups, c.made...) != nil {
 		return &PartialError{err}
 	}
 	return fmt.Errorf("nothing is created: %w", err)

@@ -37,9 +37,12 @@ type State struct {
 
 // letterRoute says where the dead letters of a group are, as far as the broker tells it.
 type letterRoute struct {
-	topic   string
-	targets []string // the queues behind a dead-letter exchange
+	topic  string
+	behind string // see tagged.ExchangeTargets
 }
+
+// targets returns the queues behind a dead-letter exchange.
+func (r letterRoute) targets() []string { return strings.Fields(r.behind) }
 
 // Done says whether the record at an offset is done. Without Decided it knows only those before Start.
 func (s *State) Done(offset int64) bool { return offset < s.Start || contains(s.Decided, offset) }
@@ -130,7 +133,7 @@ func (q *Queues) describe(ctx context.Context, decided bool, groups []string) (m
 		described[group.GroupID] = states(group.Topics)
 		described[group.GroupID].setDeadLetters(letterRoute{
 			string(protocol.BytesTag(&group.UnknownTags, tagged.DeadLetterTopic)),
-			strings.Fields(string(protocol.BytesTag(&group.UnknownTags, tagged.ExchangeTargets))),
+			string(protocol.BytesTag(&group.UnknownTags, tagged.ExchangeTargets)),
 		})
 	}
 	return described, nil

@@ -82,7 +82,7 @@ type topology struct {
 func (t topology) letterTopics(groups ...string) []string {
 	topics := distinct(t.deadLetters, groups)
 	for _, group := range groups {
-		topics = append(topics, t.groups[group].deadLetters().targets...)
+		topics = append(topics, t.groups[group].deadLetters().targets()...)
 	}
 	slices.Sort(topics)
 	return slices.Compact(topics)

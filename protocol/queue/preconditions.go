@@ -3,6 +3,7 @@ package queue
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -66,4 +67,31 @@ func (q *Queues) needIdle(ctx context.Context, groups []string) error {
 		}
 	}
 	return nil
+}
+
+// mayWork fails if the client may not be a member of a group. It lets a member leave that never joined.
+func (q *Queues) mayWork(ctx context.Context, group string) error {
+	s := subscription{queues: q, group: group, id: newID()}
+	if _, err := s.heartbeat(ctx, leaveEpoch); kafkaerr.IsDenied(err) {
+		return fmt.Errorf("join group %s: %w", group, err)
+	}
+	return nil
+}
+
+// maySubscribe fails if the client lacks a right to subscribe a group to a queue. Neither need exist, so
+// brokers do not tell the rights, and it tries requests that change nothing. copies says that the group
+// has dead letters, which need the right to read the queue.
+func (q *Queues) maySubscribe(ctx context.Context, group, queue string, copies bool) error {
+	if _, err := q.describe(ctx, false, []string{group}); kafkaerr.IsDenied(err) {
+		return err
+	}
+	if _, err := q.topic(ctx, queue); kafkaerr.IsDenied(err) {
+		return err
+	}
+	err := q.setGroupConfigs(ctx, group, map[string]string{ConfigFilter + queue: everything}, true)
+	unreadable := errors.Is(err, kerr.TopicAuthorizationFailed)
+	if unreadable && (copies || kafkaerr.IsDenied(q.alter(ctx, true, ofTopic(queue, nil)))) {
+		return fmt.Errorf("this needs READ on topic %s: %w", queue, kerr.TopicAuthorizationFailed)
+	}
+	return q.mayWork(ctx, group)
 }

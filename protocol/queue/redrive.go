@@ -20,8 +20,8 @@ const (
 	// not move, so that it gets to the others. If it is killed, they are available after this time.
 	redriveLock  = time.Minute
 	redriveBatch = 500 // dead letters
-	// redriveHeld is the number of locks per partition that it asks for: the most that brokers
-	// allow. The default is 2000.
+	// redriveHeld is the number of locks per partition that it asks for if the group has too few: the
+	// most that brokers allow.
 	redriveHeld = 1_000_000
 	// redriveWait is how long it waits for more dead letters before it ends.
 	redriveWait = 500 * time.Millisecond
@@ -174,12 +174,19 @@ func (r *redrive) begin(ctx context.Context, name string) (topic, error) {
 		return t, &PausedError{name}
 	}
 	r.total += max(0, countStates(groups[name][name]).Waiting)
-	if !foreign { // Kafka's brokers may refuse so many locks. The next request reads how many they allow.
-		_ = r.setGroupConfigs(ctx, name, map[string]string{ConfigMaxInFlight: strconv.Itoa(redriveHeld)}, false)
+	if err := r.readLockLimit(ctx, name); err != nil || foreign || r.total < int64(r.most) {
+		return t, err
 	}
-	configs, err := r.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{name}, ConfigMaxInFlight)
-	r.most, _ = strconv.Atoi(configs[name][ConfigMaxInFlight])
-	return t, err
+	// Kafka's brokers may refuse so many locks. The next request reads how many they allow.
+	_ = r.setGroupConfigs(ctx, name, map[string]string{ConfigMaxInFlight: strconv.Itoa(redriveHeld)}, false)
+	return t, r.readLockLimit(ctx, name)
+}
+
+// readLockLimit sets r.most.
+func (r *redrive) readLockLimit(ctx context.Context, group string) error {
+	configs, err := r.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{group}, ConfigMaxInFlight)
+	r.most, _ = strconv.Atoi(configs[group][ConfigMaxInFlight])
+	return err
 }
 
 // choose returns the dead letters to move, and notes the others. One without its origin, or without
@@ -204,7 +211,7 @@ func (r *redrive) choose(ctx context.Context, l *letters, messages []Message) (c
 			l.left, unknown = append(l.left, place), err
 			continue
 		}
-		matches := r.Filter.matches(r.queue, &letter)
+		matches := r.Filter.matches(r.queue, &letter) && !r.mustKeep(&letter)
 		wanted := r.Limit == 0 || r.finished()+len(chosen) < r.Limit
 		old := l.there[message.Partition] != nil && message.Offset < l.there[message.Partition].end
 		if old && wanted && matches && (r.Discard || cmp.Or(r.To, letter.Queue) != "" && (!letter.Truncated || r.Edit != nil)) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"balsa/internal/rules/queueing"
+	"balsa/server/share"
 )
 
 // findSources returns the topics whose dead letters a redrive moves. It sets r.foreign.
@@ -21,7 +22,7 @@ func (r *redrive) findSources(ctx context.Context) ([]string, error) {
 	if r.foreign, err = r.foreignDeadLetters(ctx, topo.groups.of(r.queue)); err != nil {
 		return nil, err
 	}
-	targets := topo.groups[r.queue].deadLetters().targets
+	targets := topo.groups[r.queue].deadLetters().targets()
 	r.foreign = append(r.foreign, targets...)
 	if len(targets) <= 1 {
 		return topics, nil
@@ -40,6 +41,13 @@ func (r *redrive) findSources(ctx context.Context) ([]string, error) {
 			r.queue, strings.Join(holding, " and "))
 	}
 	return topics, nil
+}
+
+// mustKeep says whether a dead letter may be a healthy job that a delay queue has passed on. It is
+// discarded only if the caller names its place, or the queue that has it now.
+func (r *redrive) mustKeep(l *DeadLetter) bool {
+	_, routed := headerOf(l.Record.Headers, queueing.ExchangeHeader)
+	return r.Discard && routed && l.Reason == share.Expired.String() && l.Record.Topic != r.queue && r.Filter.At == nil
 }
 
 // recipient returns the only group that is to get the message of a dead letter, or "" for all groups.

@@ -266,8 +266,8 @@ func (r *sendRound) sendBatch(ctx context.Context, t *topic, partition int32, me
 	for i, m := range messages {
 		records[i] = m.record
 	}
-	options := batch.BuildOptions{Producer: numbers}
-	if messages[0].size > batchBytes { // it is alone
+	options := batch.BuildOptions{Producer: numbers, Codec: r.Compression}
+	if messages[0].size > batchBytes && options.Codec == batch.CodecNone { // it is alone
 		options.Codec = batch.CodecZstd
 	}
 	b, err := batch.BuildRecords(records, options)

@@ -23,7 +23,7 @@ const deadLetterDeliveries = "32767"
 // the group has its name. A delivery limit that somebody has chosen stays.
 func (q *Queues) subscribeDeadLetters(ctx context.Context, topic string, validateOnly bool) error {
 	have, err := q.groupValues(ctx, topic)
-	if err != nil {
+	if unlessDenied(err) != nil {
 		return err
 	}
 	configs := map[string]string{}
@@ -93,7 +93,7 @@ func (s *subscription) attempt(ctx context.Context, t topic) (done bool, err err
 	}
 	// Some partitions may be assigned to other members. Then the offsets tell.
 	all, err := s.hasOffsets(ctx, len(t.partitions))
-	return all, err
+	return all, unlessDenied(err) // the group exists by now, and a later assignment may still tell
 }
 
 // subscription is the member that Subscribe joins the group with.

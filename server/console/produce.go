@@ -124,11 +124,10 @@ func (d *draft) addQueueHeaders(record *kgo.Record, now time.Time) error {
 		}
 		record.Headers = append(record.Headers, header)
 	}
-	priority, err := queue.ParsePriority(cmp.Or(d.Priority, "normal"))
-	if priority != queue.Normal {
-		record.Headers = append(record.Headers, priority.Header())
+	if normal := queue.Normal.Header(); d.Priority != "" && d.Priority != string(normal.Value) {
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: normal.Key, Value: []byte(d.Priority)})
 	}
-	return cmp.Or(err, queueing.CheckTyped(now, record.Headers...))
+	return queueing.CheckTyped(now, record.Headers...)
 }
 
 // parseDelay reads a duration or a time. It returns the header that delays a message, and the time

@@ -2,9 +2,12 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
@@ -30,8 +33,17 @@ func (v *visit) createQueue() error {
 		if err == nil {
 			_, err = v.cluster.Queues.Create(v.r.Context(), spec)
 		}
+		if errors.Is(err, kerr.TopicAlreadyExists) && v.lacksGroups(spec.Name) { // an earlier attempt was interrupted
+			spec.IfNotExists = true
+			_, err = v.cluster.Queues.Create(v.r.Context(), spec)
+		}
 		return queueURL(spec.Name, "", "", nil), err
 	})
+}
+
+func (v *visit) lacksGroups(name string) bool {
+	unread, ok := errors.AsType[*queue.GroupError](v.cluster.Queues.Reads(v.r.Context(), name, name))
+	return ok && len(unread.Groups) == 0
 }
 
 func readQueue(form url.Values) (queue.Spec, error) {

@@ -126,11 +126,12 @@ func (v *visit) deleteUser() error {
 		d.Fields = []field{{Name: "acls", Label: label, Kind: "checkbox"}}
 	}
 	return v.ask(d, func(form url.Values) (string, error) {
-		err := v.ops.DeleteUser(ctx, name)
-		if err == nil && form.Has("acls") && len(bindings) > 0 {
-			_, err = v.ops.RemoveACLs(ctx, bindings)
+		if form.Has("acls") && len(bindings) > 0 { // first, because this page needs the user
+			if _, err := v.ops.RemoveACLs(ctx, bindings); err != nil {
+				return d.Back, err
+			}
 		}
-		return d.Back, err
+		return d.Back, v.ops.DeleteUser(ctx, name)
 	})
 }
 

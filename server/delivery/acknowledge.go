@@ -66,6 +66,7 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", kerr.InvalidRequest, err)
 	}
+	delete(s.inherited, a.Member)
 	if change.Empty() {
 		// The member repeats its acknowledgements. The first ones may still be in flight, and fail.
 		return s.decisionsInFlight(), nil
@@ -112,25 +113,6 @@ func (e *Engine) Release(group, member string) {
 	}
 	e.proposeAll(s, func() share.Change { return s.leader.ReleaseMember(member, s.policy) })
 	e.wakeNextFetch(s)
-}
-
-// inheritedLock is how long a member of an earlier leader's session has to acknowledge or renew its
-// records at the new leader. Java's and librdkafka's consumers never do: they count on Kafka, whose
-// locks end with their leader.
-const inheritedLock = 3 * time.Second
-
-// boundInheritedLocks shortens the locks of an earlier term to inheritedLock, except those of
-// detached members. The caller holds e.mu.
-func (e *Engine) boundInheritedLocks(s *sharePartition, now time.Time) {
-	if s.leader.Counts().Acquired == 0 {
-		return
-	}
-	e.reschedule(s, func(r share.Run) int64 {
-		if r.State == share.Acquired && !share.Detached(r.Member) {
-			return min(r.Until, now.Add(inheritedLock).UnixMilli())
-		}
-		return r.Until
-	})
 }
 
 // Return makes the records of a delivery available again, as if they had not been delivered: their

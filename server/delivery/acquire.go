@@ -25,6 +25,8 @@ type AcquireArgs struct {
 	Memory        *Claim        // the memory for the records; nil: no limit
 	StateEpoch    int64         // acquire nothing unless Records.StateEpoch would be this; 0: any
 	OverLimit     bool          // fail if records wait because overLimitFrom or more are in flight
+	// Abandons says that the member may have dropped its records of an earlier leader: see inherited.go.
+	Abandons bool
 }
 
 // Records are acquired records. The field Records has their batches, which may have other records,
@@ -97,6 +99,9 @@ func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 	if err != nil || !e.Log.HasSpace() {
 		e.mu.Unlock()
 		return nil, err
+	}
+	if args.Abandons {
+		e.releaseAbandoned(s, args.Member)
 	}
 	a := acquisition{
 		engine: e, args: args, term: e.term, end: e.Log.ReadableEnd(s.config.ReadCommitted),

@@ -158,8 +158,9 @@ func refusals(
 	return refused
 }
 
-// DeadLetterRefused writes dead letters for the records of a batch that Admit has refused, for each
-// group that was full. It tries once: the records are not stored, and their producer learns that.
+// DeadLetterRefused writes dead letters for the records of a batch that Admit has refused, one in each
+// dead-letter topic of the full groups. It tries once: the records are not stored, and their producer
+// learns that.
 func (e *Engine) DeadLetterRefused(ctx context.Context, b batch.Batch, refused []queueing.Refusal) (failed error) {
 	base, offsets := b.Header().BaseOffset, map[string][]log.Offset{}
 	for _, r := range refused {
@@ -167,14 +168,20 @@ func (e *Engine) DeadLetterRefused(ctx context.Context, b batch.Batch, refused [
 			offsets[group] = append(offsets[group], base+log.Offset(r.Index))
 		}
 	}
+	written := map[string][]log.Offset{} // by topic, ascending
 	for _, group := range slices.Sorted(maps.Keys(offsets)) {
 		w := letterCollector{engine: e, group: group, config: e.GroupConfig(group)}
 		if w.config.DeadLetterTopic == "" || w.config.Verdict.Blocked != "" {
 			continue
 		}
-		err := w.addRefused(b, offsets[group])
+		topic := w.config.DeadLetterTopic
+		err := w.addRefused(b, slices.DeleteFunc(offsets[group], func(o log.Offset) bool {
+			_, found := slices.BinarySearch(written[topic], o)
+			return found
+		}))
+		written[topic] = slices.Sorted(slices.Values(append(written[topic], w.offsets...)))
 		if err == nil && len(w.letters) > 0 {
-			_, err = e.WriteDeadLetters(ctx, w.config.DeadLetterTopic, w.letters)
+			_, err = e.WriteDeadLetters(ctx, topic, w.letters)
 		}
 		failed = errors.Join(failed, err)
 	}
@@ -202,7 +209,7 @@ func (w *letterCollector) addRefused(b batch.Batch, offsets []log.Offset) (err e
 		letter.Headers = slices.DeleteFunc(letter.Headers, func(h batch.RecordHeader) bool {
 			return string(h.Key) == queueing.OffsetHeader || string(h.Key) == queueing.OriginHeader
 		})
-		w.letters = append(w.letters, letter)
+		w.letters, w.offsets = append(w.letters, letter), append(w.offsets, rec.Offset)
 	}
 	return r.Err()
 }

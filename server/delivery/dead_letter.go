@@ -38,12 +38,11 @@ func (w *letterCollector) letter(rec *batch.Record, run *share.Run) batch.Record
 		return letter
 	}
 	letter.Key, letter.Value = clone(rec.Key), clone(rec.Value)
-	fanOut := e.IsQueue() && len(e.replicated.ids()) > 1
-	if fanOut {
+	if w.addressed {
 		letter.Headers = append(letter.Headers, header(queueing.RecipientHeader, queueing.Recipient(e.Topic, w.group)))
 	}
 	for _, h := range rec.Headers {
-		if fanOut && string(h.Key) == queueing.RecipientHeader {
+		if w.addressed && string(h.Key) == queueing.RecipientHeader {
 			continue
 		}
 		if h := string(h.Key); h == DeliverAtHeader || h == DelayHeader || h == queueing.TTLHeader {

@@ -92,6 +92,7 @@ func (e *Engine) writeDeadLetters(s *sharePartition, due deadRecords) bool {
 		return false
 	}
 	w := letterCollector{engine: e, group: s.group, config: due.config, errors: due.errors}
+	w.addressed = e.IsQueue() && len(e.replicated.ids()) > 1
 	topic := due.config.DeadLetterTopic
 	runs, err := w.addRuns(due.runs)
 	if err == nil && len(w.letters) > 0 && topic != "" {
@@ -148,6 +149,8 @@ type letterCollector struct {
 	letters []batch.Record
 	offsets []log.Offset // of the dead record, for each letter
 	bytes   int          // size of letters
+	// addressed says that other groups have had the records, so a redrive is only for this one.
+	addressed bool
 }
 
 // coveredBy returns the parts of runs that the first letters cover.

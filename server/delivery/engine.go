@@ -194,7 +194,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		s = &sharePartition{group: group}
 	}
 	s.forgetSettled()
-	restored, inherited := s.leader == nil, !s.configured
+	restored := s.leader == nil
 	if restored {
 		if err := e.restore(s); err != nil {
 			return nil, err
@@ -218,11 +218,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		e.ttls.raise(e.Log.ReadableEnd(false))
 	}
 	limited := e.updateIndex(s, changed, now)
-	e.followClock(s, now)
-	if inherited {
-		e.boundInheritedLocks(s, now)
-	}
-	if restored {
+	if e.followClock(s, now); restored {
 		e.boundDeadlines(s, now)
 		e.setTimer(s) // for the locks and delays in the replicated state
 	}

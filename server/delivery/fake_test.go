@@ -295,14 +295,14 @@ func (f *fixture) acquire(member string, limit int) []string {
 	f.t.Helper()
 	d, err := f.engine.Acquire(args(member, limit))
 	f.must(err)
-	if d == nil {
-		return nil
-	}
 	return f.offsets(d)
 }
 
 func (f *fixture) offsets(d *Delivery) (all []string) {
 	f.t.Helper()
+	if d == nil {
+		return nil
+	}
 	got, err := d.Wait(f.t.Context())
 	f.must(err)
 	for _, a := range got.Acquired {

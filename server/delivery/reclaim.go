@@ -93,6 +93,9 @@ func (e *Engine) Windows() Windows {
 // committed. The changes (IsChange) that were applied before the call are obsolete then.
 func (e *Engine) Restate(ctx context.Context) error {
 	to := e.Log.HighWatermark() // these changes are about no later records
+	e.replicated.mu.Lock()
+	derived := e.replicated.derived
+	e.replicated.mu.Unlock()
 	for _, group := range e.replicated.ids() {
 		if err := e.restateGroup(ctx, group, to); err != nil {
 			return fmt.Errorf("restate share group %q: %w", group, err)
@@ -103,6 +106,9 @@ func (e *Engine) Restate(ctx context.Context) error {
 	}
 	e.replicated.mu.Lock()
 	defer e.replicated.mu.Unlock()
+	if e.replicated.derived != derived { // a replica that lacks the earlier changes would derive another state
+		return fmt.Errorf("%w: a share group was created or reset meanwhile", kerr.KafkaStorageError)
+	}
 	clear(e.replicated.updates)
 	return nil
 }

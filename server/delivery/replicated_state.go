@@ -22,6 +22,8 @@ type replicatedState struct {
 	groups    groupStates
 	deletions deletions
 	cancelled cancellations
+	// derived counts the new states that depend on cancelled, since the start of the process.
+	derived int64
 	// updates counts, for each group, the bytes of applied entries since one of them last replaced
 	// the whole state. It begins anew with each start of the process.
 	updates map[string]int64
@@ -78,6 +80,9 @@ func (r *replicatedState) create(e *entry, logStart log.Offset) {
 	cancelled := r.cancelledForAll(e.start)
 	s.SetStart(max(e.start, logStart))
 	s.Apply(cancelled)
+	if r.cancelled.size() > 0 {
+		r.derived++
+	}
 	s.SetEpoch(e.epoch)
 	r.groups[e.group] = s
 }
@@ -164,6 +169,13 @@ func (r *replicatedState) shareMemoryWith(s *sharePartition) {
 	if state := r.stateOf(s.group); state != nil {
 		s.leader.Adopt(state)
 	}
+}
+
+// HasGroup says whether a share group has a state in this partition.
+func (e *Engine) HasGroup(group string) bool {
+	e.replicated.mu.Lock()
+	defer e.replicated.mu.Unlock()
+	return e.replicated.groups[group] != nil
 }
 
 // ids returns the ids of the groups, in no order.

@@ -43,6 +43,8 @@ type sharePartition struct {
 	inFlight []Proposal         // in order; the first ones may have settled
 	snapshot Proposal           // the last opSnapshot; nil: none
 	errors   workerErrors
+	// inherited has the members with locks of an earlier leader, until they acknowledge or fetch.
+	inherited map[string]bool
 
 	census *census // nil while no record can expire and the queue has no limit of length
 	// awaitsCensus says that a fetch has got nothing because the census was behind. Only then does its
@@ -95,6 +97,9 @@ func (e *Engine) restore(s *sharePartition) error {
 	}
 	s.leader, s.epoch = share.NewLeader(state), state.Epoch().Term<<32+state.Epoch().Number
 	s.index, s.overdue, s.deliveryLimit = nil, false, 0
+	if s.inherited == nil {
+		s.inherited = inheritedMembers(s.leader)
+	}
 	return nil
 }
 

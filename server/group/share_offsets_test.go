@@ -234,9 +234,9 @@ func TestDeleteShareGroup(t *testing.T) {
 	h.expect("a member joins meanwhile", a.beat(), "ok")
 	h.shares.hold = false
 	h.drain()
-	h.expect("the group stays", groupDeletedCode(first), "NON_EMPTY_GROUP")
+	h.expect("its progress is gone, so that is no refusal", groupDeletedCode(first), "ok")
 	convergeShares(a)
-	h.expect("and has its partitions", a.has(), "t0 t1 t2")
+	h.expect("the new group has its partitions", a.has(), "t0 t1 t2")
 	a.leave()
 
 	h.shares.hold = true

@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -62,8 +63,9 @@ func (b *Broker) deleteTopics(ctx context.Context, r *Request, req *kmsg.DeleteT
 func (b *Broker) admitDeletedGroups(r *Request, req *kmsg.DeleteTopicsRequest) error {
 	for i := range req.Topics {
 		named := queueing.ParseDeletedGroups(protocol.BytesTag(&req.Topics[i].UnknownTags, tagged.Groups))
+		topic := *cmp.Or(req.Topics[i].Topic, new(""))
 		for j, group := range slices.Concat(named.Own, named.Others) {
-			if err := b.admitDeletedGroup(r, group, j < len(named.Own)); err != nil {
+			if err := b.admitDeletedGroup(r, topic, group, j < len(named.Own)); err != nil {
 				return err
 			}
 		}
@@ -71,7 +73,7 @@ func (b *Broker) admitDeletedGroups(r *Request, req *kmsg.DeleteTopicsRequest) e
 	return nil
 }
 
-func (b *Broker) admitDeletedGroup(r *Request, group string, own bool) error {
+func (b *Broker) admitDeletedGroup(r *Request, topic, group string, own bool) error {
 	needed := []kmsg.ACLOperation{kmsg.ACLOperationAlterConfigs}
 	if own {
 		needed = append(needed, kmsg.ACLOperationDelete)
@@ -84,7 +86,7 @@ func (b *Broker) admitDeletedGroup(r *Request, group string, own bool) error {
 	if !own || b.Owners == nil {
 		return nil
 	}
-	if refused := b.Owners.Rule().DeleteGroup(b.asOwner(r), group); refused != nil {
+	if refused := b.Owners.Rule().DeleteWithQueue(b.asOwner(r), group, topic); refused != nil {
 		audit(r, refused)
 		return kafkaErrorf(kerr.TopicAuthorizationFailed, "%v", refused)
 	}

@@ -319,6 +319,7 @@ func (f *shareFetching) wanted(least int) delivery.AcquireArgs {
 		Group: f.group, Member: f.member, MaxRecords: int(f.req.MaxRecords) - f.records, BatchSize: max(int(f.req.BatchSize), 0),
 		RecordLimit: f.limitsRecords(), KeyRecords: f.keyRecords, MaxBytes: f.maxBytes - f.bytes, MinOne: f.bytes == 0,
 		Others: f.records > 0, MinBytes: max(least-f.bytes, 0), Lock: f.lock, Memory: f.memory,
+		Abandons: !share.Detached(f.member),
 	}
 }
 

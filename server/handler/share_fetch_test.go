@@ -149,7 +149,7 @@ func TestShareFetchAsksPartitions(t *testing.T) {
 		first.MaxBytes != 4*len(batch) || !first.MinOne || first.Lock != 90*time.Second || first.KeyRecords != 5 {
 		t.Errorf("first partition: %+v", first)
 	}
-	if second.MaxRecords != 1 || second.MaxBytes != len(batch) || second.MinOne {
+	if second.MaxRecords != 1 || second.MaxBytes != len(batch) || second.MinOne || !second.Abandons {
 		t.Errorf("second partition: %+v", second)
 	}
 	if resp.AcquisitionLockTimeoutMillis != 90_000 {

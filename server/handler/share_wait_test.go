@@ -278,3 +278,16 @@ func TestShareFetchWaitsForOutcomes(t *testing.T) {
 		}
 	})
 }
+
+func TestLibrdkafkaGetsNoMoreThanALoweredLimit(t *testing.T) {
+	for most, want := range map[int32]bool{1: true, defaultPollRecords: false} {
+		w := newWorld(t)
+		w.session.software.Store(&Software{Name: "librdkafka"})
+		req := sharesFrom("m", 0, t0)
+		req.MaxRecords, req.MaxWaitMillis = most, 0
+		w.shares(req, "t0")
+		if got := w.replica(idT, 0).shares.acquires[0].RecordLimit; got != want {
+			t.Errorf("max.poll.records=%d: the limit is exact: %v", most, got)
+		}
+	}
+}

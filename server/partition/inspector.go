@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,8 +19,9 @@ import (
 type inspector struct {
 	*placement
 
-	now  int64 // in ms since 1970
-	ttls bool  // the topic follows queueing.TTLHeader
+	topic *Partition
+	now   int64 // in ms since 1970
+	ttls  bool  // the topic follows queueing.TTLHeader
 
 	// These are about the present record.
 	headers queueing.HeaderChecker
@@ -43,7 +46,7 @@ func (p *Partition) newInspector() *inspector {
 	}
 	queue := p.queueRules(p.image())
 	return &inspector{
-		placement: rules, now: now.UnixMilli(), ttls: queue.Enabled,
+		placement: rules, topic: p, now: now.UnixMilli(), ttls: queue.Enabled,
 		headers: queueing.HeaderChecker{Now: now.UnixMilli(), Ranks: queue.MaxPriority > 0},
 	}
 }
@@ -71,11 +74,23 @@ func (in *inspector) Header(key, value []byte) {
 		if !in.hasID && in.matters() {
 			in.hasID, in.idHome = true, in.homeOfID(value)
 		}
+	case string(key) == queueing.RecipientHeader:
+		in.wrong = cmp.Or(in.wrong, in.checkRecipient(value))
 	case string(key) == schedule.NameHeader:
 		in.isRun = true
 	case in.misspelt == nil:
 		in.misspelt = queueing.MisspeltHeader(key)
 	}
+}
+
+// checkRecipient refuses a record that no group would get.
+func (in *inspector) checkRecipient(value []byte) error {
+	p := in.topic
+	if group := queueing.RecipientIn(p.Topic, value); group != "" && p.IsQueue() && !p.delivery.HasGroup(group) {
+		return fmt.Errorf("header %s names the group %.60q, which does not read this queue",
+			queueing.RecipientHeader, group)
+	}
+	return nil
 }
 
 // Record implements batch.Inspector.
@@ -124,6 +139,10 @@ func (p *Partition) reportFindings(in *inspector, h *batch.Header, client string
 	client = client[:min(len(client), maxClientID)]
 	if in.misspelt != nil {
 		p.warn("a producer has misspelt a header", "client", client, "problem", in.misspelt)
+	}
+	if queueing.IsFifo(p.Topic) && p.IsQueue() && (!in.ids || in.shared && !in.keys) {
+		p.warn("a queue's name ends with .fifo, but it is not ordered, or does not deduplicate",
+			"remedy", "balsa queue alter --ordered --deduplicate id "+p.Topic)
 	}
 	switch c := p.config.Load(); {
 	case in.asks && !c.CleanupAck:

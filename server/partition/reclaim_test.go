@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -75,10 +76,12 @@ func (f *heldQueue) finish(g string) (n int) {
 }
 
 // tend does the housekeeping of the leader and of the cleaner for half a minute.
-func (f *heldQueue) tend() {
+func (f *heldQueue) tend() { f.tendEach(reclaimPause) }
+
+func (f *heldQueue) tendEach(pause time.Duration) {
 	f.t.Helper()
 	for range 6 {
-		f.advance(reclaimPause)
+		f.advance(pause)
 		f.partition().Delivery().PassUnwanted()
 		f.reclaim(f.committed)
 		synctest.Wait()
@@ -126,14 +129,54 @@ func TestFinishedJobsLeaveTheDiskBehindDelayedOnes(t *testing.T) {
 	})
 }
 
-func TestAQueueInOrderRewritesNothing(t *testing.T) {
+func TestFinishedJobsLeaveTheDiskBeforeAWaitingOne(t *testing.T) {
+	for name, last := range map[string]func(*heldQueue){
+		"delayed":          (*heldQueue).delayedJob,
+		"without a worker": func(f *heldQueue) { f.enqueue(value("job")) },
+	} {
+		testHeldQueue(t, nil, func(f *heldQueue) {
+			f.pass(18, group)
+			last(f)
+			f.tend()
+			if size := f.partition().Size(); size > reclaimSegment/reclaimParts {
+				t.Errorf("%s: the log has %d bytes", name, size)
+			}
+		})
+	}
+}
+
+// A replica that copies the log gets gaps in place of the entries that cancelled the jobs.
+func TestCancellationsAreRestated(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		f.image.Features[cluster.FeatureQueue] = queueing.MarksLevel
+		f.image.Version++
+		f.enqueueBatch(value("done"), value("cancelled"))
+		d, err := f.partition().Delivery().Cancel(group, 1)
+		f.must(err)
+		f.must(d.Wait(f.t.Context()))
+		f.finish(group) // its window passes the cancelled job
+		before := f.settled().plog.LastIndex()
+		f.must(f.partition().Delivery().Restate(f.t.Context()))
+		other := f.manager.newDelivery(f.settled())
+		for _, e := range f.entries(before) {
+			if delivery.IsChange(e.Payload) {
+				other.Apply(e.Index, e.Payload)
+			}
+		}
+		if empty := f.manager.newDelivery(f.partition()); bytes.Equal(other.AppendTo(nil), empty.AppendTo(nil)) {
+			t.Error("the restatement lacks the cancellation")
+		}
+	})
+}
+
+func TestAQueueThatDrainsSteadilyRewritesNothing(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
 		f.pass(200)
 		for first := log.Offset(0); first < 800; first += 50 {
 			f.receive("m", 50)
-			f.tend()
+			f.tendEach(reclaimPause / 15)
 			f.must(f.acknowledge("m", share.Accept, first, first+49))
-			f.tend()
+			f.tendEach(reclaimPause / 15)
 		}
 		if state, stats := f.partition().reclaimState(), f.manager.CleanerStats(); state.index != 0 || stats.BytesRead > 0 {
 			f.t.Errorf("the leader has decided %+v, and the cleaner has done %+v", state, stats)

@@ -107,11 +107,12 @@ func (l *Leader) expireBelow(to Offset, policy Policy, exempt []Record, states u
 		if r.First >= to || len(expired) >= MaxChangeRuns {
 			break
 		}
+		if r.Promoted() && states&hasNotDue == 0 {
+			continue
+		}
 		switch r = r.withRange(r.First, min(r.Last, to-1)); r.State {
 		case Available:
-			if !r.Promoted() || states&hasNotDue != 0 {
-				expired = appendWithout(expired, r, exempt)
-			}
+			expired = appendWithout(expired, r, exempt)
 		case Acquired:
 			l.addOverdue(r, exempt)
 		default:

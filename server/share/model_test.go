@@ -280,7 +280,7 @@ func (m *model) permits(args AcknowledgeArgs, ack Ack, r *rec, repeated bool) bo
 	if ack.Delivery == 0 || len(ack.Types) != 1 || ack.Types[0] != Accept {
 		return false
 	}
-	late := mine || r.state == Available && r.count == ack.Delivery && !repeated
+	late := mine || r.state == Available && r.count == ack.Delivery && r.until == 0 && !repeated
 	return r.state == Acknowledged || late && !args.Policy.Ordered
 }
 
@@ -396,7 +396,8 @@ func (m *model) difference(p *Partition) string {
 	for run := range p.Runs(p.Start()) {
 		for o := run.First; o <= run.Last; o++ {
 			r := m.at(o)
-			if got, want := run.withRange(o, o), (Run{o, o, r.state, r.reason, r.count, r.first, r.member, r.until}); got != want {
+			want := Run{o, o, r.state, r.reason, r.count, r.first, r.member, r.until, 0}
+			if got := run.withRange(o, o); got != want {
 				return fmt.Sprintf("offset %d is %+v, want %+v", o, got, want)
 			}
 		}

@@ -228,6 +228,10 @@ func (w *world) useReceipt() {
 	switch {
 	case !latest && !c.Empty():
 		w.failf("the receipt %+v of an earlier delivery has changed %+v: %+v", used, before, c)
+	case before.state == Available && before.until != 0:
+		if !c.Empty() {
+			w.failf("the spent receipt %+v has changed %+v: %+v", used, before, c)
+		}
 	case latest && kind == Accept && !w.policy.Ordered && used.offset >= w.leader.p.past.repeatedBelow && err != nil:
 		w.failf("the receipt %+v of the latest delivery cannot accept %+v: %v", used, before, err)
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/extension"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 )
@@ -20,23 +19,14 @@ func (hiddenGroups) Describe(context.Context, ...string) (map[string]queue.State
 
 func TestQueuesWithOnlyTheReleasedMethods(t *testing.T) {
 	const count = `{"QueueUrl":"q","AttributeNames":["` + attrVisible + `"]}`
-	const tomorrow = `{"QueueUrl":"q","MessageBody":"m","MessageAttributes":{"` + delayAttribute +
-		`":{"DataType":"Number","StringValue":"86400000"}}}`
 	c := newClient(t, newCluster())
 	c.do("CreateQueue", `{"QueueName":"q"}`)
 	var queues Queues = hiddenGroups{c.cluster}
 	c.handler.config.Queues = func(access.Caller) Queues { return queues }
-	c.do("SendMessage", tomorrow)
+	c.do("SendMessage", `{"QueueUrl":"q","MessageBody":"m"}`)
 	c.wantAttribute("q", attrVisible, "1")
 
 	queues = struct{ Queues }{queues}
 	c.do("SendMessage", `{"QueueUrl":"q","MessageBody":"m"}`)
-	c.refused("InvalidParameterValueException", "SendMessage", tomorrow)
 	c.refused("AccessDeniedException", "GetQueueAttributes", count)
-
-	queues = struct {
-		Queues
-		extension.DelayChecker
-	}{queues, c.cluster}
-	c.do("SendMessage", tomorrow)
 }

@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/keylimit"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 )
@@ -70,13 +72,6 @@ func (c *cluster) Stored(_ context.Context, name string) ([]queue.Stored, error)
 	return []queue.Stored{{Messages: int64(len(q.records))}}, nil
 }
 
-func (c *cluster) CheckDelay(_ context.Context, d time.Duration) error {
-	if d > queue.MaxFarDelay {
-		return queue.ErrTooFar
-	}
-	return nil
-}
-
 func (c *cluster) Names(context.Context) ([]string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,8 +96,17 @@ func (c *cluster) Create(_ context.Context, spec queue.Spec) (queue.Created, err
 	if c.queues[spec.Name] != nil && !spec.IfNotExists {
 		return queue.Created{}, kerr.TopicAlreadyExists
 	}
+	topic, group := queueing.ImpliedConfigs(spec.Name)
+	maps.Copy(topic, spec.Configs)
+	maps.Copy(group, spec.GroupConfigs)
+	if spec.Fair {
+		group[keylimit.ConfigFair] = "true"
+	}
 	if c.queues[spec.Name] == nil {
-		c.queues[spec.Name] = &fakeQueue{configs: spec.Configs}
+		c.queues[spec.Name] = &fakeQueue{configs: topic}
+	}
+	if !spec.OnlyFinish || c.groups[spec.Name] == nil {
+		c.groups[spec.Name] = group
 	}
 	c.queues[spec.Name].subscribed = true
 	return queue.Created{}, nil

@@ -20,11 +20,11 @@ import (
 // olderCluster has a broker that does not know fair queues.
 type olderCluster struct{ *cluster }
 
-func (c olderCluster) Configure(ctx context.Context, name string, s queue.Settings) error {
-	if _, ok := s.Group[keylimit.ConfigFair]; ok {
-		return &queue.ConfigError{Group: name, Err: kerr.UnsupportedVersion}
+func (c olderCluster) Create(ctx context.Context, spec queue.Spec) (queue.Created, error) {
+	if _, ok := spec.GroupConfigs[keylimit.ConfigFair]; ok || spec.Fair {
+		return queue.Created{}, &queue.ConfigError{Group: spec.Name, Err: kerr.UnsupportedVersion}
 	}
-	return c.cluster.Configure(ctx, name, s)
+	return c.cluster.Create(ctx, spec)
 }
 
 func TestOlderBrokersMakeNoFairQueues(t *testing.T) {

@@ -52,7 +52,7 @@ func TestWorkersDay(t *testing.T) {
 	c.do("DeleteMessage", handle+`}`) // again
 	c.refused("MessageNotInflight", "ChangeMessageVisibility", handle+`,"VisibilityTimeout":60}`)
 	c.refused("InvalidParameterValueException", "ChangeMessageVisibility", handle+`,"VisibilityTimeout":43201}`)
-	if got := fmt.Sprint(c.cluster.acked[:3]); got != "[4 jobs/0 1m0s 2 jobs/0 1 jobs/0]" {
+	if got := fmt.Sprint(c.cluster.acked[:3]); got != "[4 jobs/0 1m0s -2 jobs/0 1 jobs/0]" {
 		t.Errorf("acknowledged %s", got)
 	}
 	c.do("CreateQueue", `{"QueueName":"other"}`)
@@ -71,7 +71,7 @@ func TestBatches(t *testing.T) {
 		t.Errorf("%v", sent)
 	}
 	messages := c.do("ReceiveMessage", `{"QueueUrl":"jobs","MaxNumberOfMessages":10,"VisibilityTimeout":0}`)["Messages"].([]any)
-	if len(messages) != 2 || fmt.Sprint(c.cluster.acked) != "[2 jobs/0 2 jobs/1]" {
+	if len(messages) != 2 || fmt.Sprint(c.cluster.acked) != "[-2 jobs/0 -2 jobs/1]" {
 		t.Errorf("%v, acknowledged %v: a visibility timeout of 0 releases them", messages, c.cluster.acked)
 	}
 	handle := messages[0].(map[string]any)["ReceiptHandle"]

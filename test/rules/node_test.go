@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -89,6 +90,7 @@ func (c *client) command(args ...string) (string, error) {
 	cmd := exec.CommandContext(c.Context(), binary, append([]string{"queue"}, args...)...)
 	cmd.Args = append(cmd.Args, "--brokers", c.node.Address, "--timeout", waitTimeout.String())
 	cmd.Env = []string{"XDG_CONFIG_HOME=" + c.node.configDir, "GOGC=off"} // a short process is cheaper without GC
+	cmd.Env = append(cmd.Env, "PATH="+os.Getenv("PATH"))
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

@@ -5,6 +5,7 @@ package rules
 import (
 	"time"
 
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -71,6 +72,7 @@ func rules() []rule {
 			name: "max-in-flight", covers: "create--max-in-flight share.partition.max.record.locks",
 			spec: queue.Spec{MaxInFlight: 2}, play: twoInFlight(mainKey),
 		},
+		{name: "recipient", covers: queueing.RecipientHeader, play: recipient, exempt: reservedInSQS},
 		{name: "rate", covers: "create--rate share.key.rate", spec: queue.Spec{Rate: "1/1h"}, play: rate},
 		{name: "fair", covers: "create--fair share.fair", spec: queue.Spec{Fair: true}, play: fair},
 		{
@@ -293,6 +295,24 @@ func filter(c *cell) {
 	c.send(keyed("blue").with("colour", "blue"), keyed("red").with("colour", "red"))
 	c.take("red")
 	c.wantCounts(counts{inFlight: 1})
+}
+
+func recipient(c *cell) {
+	other := c.name + "-other"
+	must(c, c.queues.Subscribe(c.Context(), other, c.name))
+	to := func(value, group string) message {
+		return keyed(value).with(queueing.RecipientHeader, queueing.Recipient(c.name, group))
+	}
+	c.send(to("theirs", other), to("ours", c.name))
+	c.take("ours")
+	c.wantCounts(counts{inFlight: 1})
+}
+
+func reservedInSQS(c *cell) string {
+	if c.in.name == "sqs" {
+		return "SQS reserves this attribute"
+	}
+	return ""
 }
 
 func dropHead(c *cell) {

@@ -155,6 +155,12 @@ func TestSetup(t *testing.T) {
 			created[d.queue] = c.configs(d.queue)
 		}
 	}
+	for _, d := range seconds["command"] {
+		// SQS and AMQP have no dead-letter queue by default. The command has, so it says that with a flag.
+		if created[d.queue][queue.ConfigDeadLetters] == "" && !strings.Contains(d.flags, "dead-letters") {
+			d.flags += " no-dead-letters"
+		}
+	}
 	for _, way := range setupWays() {
 		way.declare(c, seconds[way.name])
 		for _, d := range seconds[way.name] {
@@ -190,9 +196,12 @@ func TestSetupOfDeadLetterQueue(t *testing.T) {
 		}
 		p := way.name + "-"
 		all := []*declaration{
-			{queue: p + "a", option: own}, source(p+"b", p+"a"),
-			source(p+"c", p+"d"), {queue: p + "d", option: own},
-			{queue: p + "e"}, {queue: p + "e.dead", option: own},
+			{queue: p + "a", option: own},
+			source(p+"b", p+"a"),
+			source(p+"c", p+"d"),
+			{queue: p + "d", option: own},
+			{queue: p + "e"},
+			{queue: p + "e.dead", option: own},
 		}
 		t.Run(way.name, func(t *testing.T) {
 			c := n.connect(t)

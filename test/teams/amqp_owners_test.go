@@ -23,6 +23,8 @@ func TestAMQPOwners(t *testing.T) {
 		{"a publisher needs only the exchange", nil, amqpPair.publisherNeedsOnlyTheExchange},
 		{"routes rest without their rights", rights{read, write}, amqpPair.routesRest},
 		{"a deleted user owns nothing", rights{read}, amqpPair.deletedOwner},
+		{"a stolen password", rights{read}, amqpPair.stolenPassword},
+		{"a reader adopts nothing that writes", rights{read}, amqpPair.readerAdoptsNothing},
 		{"dead letters wait for their right", rights{write}, amqpPair.deadLettersWait},
 		{"a consumer ends with its right", rights{read}, amqpPair.consumerEnds},
 		{"a transaction ends with its right", rights{write}, amqpPair.transactionEnds},

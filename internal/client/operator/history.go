@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -55,20 +56,24 @@ func (c *Cluster) QueueActivity(ctx context.Context, stats []queue.Stats) []Acti
 	answer := c.askActivity(ctx, subjects, true)
 	all := make([]Activity, len(stats))
 	for i, r := range answer.Results {
-		judge := newHistory
-		if stats[i].InFlight > 0 {
-			judge = newBusyHistory
-		}
-		h := judge(r.Samples, queueing.AddLag(stats[i].Waiting, stats[i].InFlight), answer.Now)
-		if stats[i].Waiting == 0 || stats[i].HoldsDeadLetters { // a job may take long, and dead letters wait
-			h = h.withoutStall()
-		}
-		all[i] = Activity{History: h, Workers: r.Workers, List: r.List}
+		all[i] = Activity{History: queueHistory(&stats[i], r.Samples, answer.Now), Workers: r.Workers, List: r.List}
 		if r.Workers == 0 && stats[i].InFlight != 0 { // a client of SQS is silent while it works
 			all[i].Workers = queueing.UnknownCount
 		}
 	}
 	return all
+}
+
+func queueHistory(s *queue.Stats, samples []queueing.Sample, now time.Time) History {
+	judge := newHistory
+	if s.InFlight > 0 {
+		judge = newBusyHistory
+	}
+	h := judge(samples, queueing.AddLag(s.Waiting, s.InFlight), now)
+	if s.Waiting == 0 || s.HoldsDeadLetters { // a job may take long, and dead letters wait
+		return h.withoutStall()
+	}
+	return h
 }
 
 // GroupHistory returns the history of each measured group, in the topics of its Progress.
@@ -78,7 +83,7 @@ func (c *Cluster) GroupHistory(ctx context.Context, groups ...Group) []History {
 		subjects[i] = groups[i].subject()
 	}
 	answer := c.askActivity(ctx, subjects, false)
-	all := make([]History, len(groups))
+	all, stalled := make([]History, len(groups)), map[string]int{}
 	for i, r := range answer.Results {
 		judge := newHistory
 		if slices.ContainsFunc(groups[i].Progress, func(p Progress) bool { return p.inFlight > 0 }) {
@@ -87,6 +92,18 @@ func (c *Cluster) GroupHistory(ctx context.Context, groups ...Group) []History {
 		all[i] = judge(r.Samples, groups[i].backlog(), answer.Now)
 		if !groups[i].hasWaiting() {
 			all[i] = all[i].withoutStall()
+		}
+		if all[i].Trend == Stalled && groups[i].Type == ShareGroup {
+			stalled[groups[i].Name] = i
+		}
+	}
+	if len(stalled) == 0 {
+		return all
+	}
+	// The group of a dead-letter queue has its name.
+	for _, t := range c.taggedTopics(ctx, slices.Collect(maps.Keys(stalled))) {
+		if t.Topic != nil && len(protocol.BytesTag(&t.UnknownTags, tagged.Sources)) > 0 {
+			all[stalled[*t.Topic]] = all[stalled[*t.Topic]].withoutStall()
 		}
 	}
 	return all

@@ -29,11 +29,13 @@ func EffectOnStored(d queue.Difference) (effect string, harms bool) {
 		}
 	case (d.Setting == "max-messages" || d.Setting == "max-bytes") && isLower(d.Want, d.Have),
 		d.Setting == "overflow" && d.Want == queueing.DropHead:
-		return "with the overflow drop-head, the oldest messages beyond the limit are given up now", true
+		return "if the overflow is drop-head, the oldest messages beyond the limit are given up now", true
 	case d.Setting == "filter" && d.Want != "{}":
 		return "the group skips waiting messages that do not match the filter", true
 	case d.Setting == "ordered" && d.Want == "false":
 		return "messages of a key can overtake each other, also in a FIFO queue of SQS", true
+	case d.Setting == "unique" && d.Want == "false":
+		return "unless deduplicate is none, an id now stays taken for the window, even when its job is done", false
 	case d.Setting == "visibility":
 		return "messages in flight keep their visibility timeout", false
 	case d.Setting == "dead-letters" && d.Want == "none":

@@ -216,8 +216,17 @@ func (t *Topic) CanGrow(total int32) error {
 
 // Grow adds partitions to a topic until it has total of them.
 func (c *Cluster) Grow(ctx context.Context, topic string, total int32) error {
+	return c.grow(ctx, topic, total, false)
+}
+
+// CheckGrow returns the error with which Grow would be refused.
+func (c *Cluster) CheckGrow(ctx context.Context, topic string, total int32) error {
+	return c.grow(ctx, topic, total, true)
+}
+
+func (c *Cluster) grow(ctx context.Context, topic string, total int32, validateOnly bool) error {
 	req := kmsg.NewPtrCreatePartitionsRequest()
-	req.TimeoutMillis = c.timeoutMillis()
+	req.TimeoutMillis, req.ValidateOnly = c.timeoutMillis(), validateOnly
 	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: total}}
 	resp, err := req.RequestWith(ctx, c.Client)
 	if err != nil {

@@ -1,6 +1,7 @@
 package queueing
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 )
@@ -57,7 +58,7 @@ func TestChecker(t *testing.T) {
 		checker, refusal := HeaderChecker{Now: now}, ""
 		for header := range strings.SplitSeq(c.headers, "|") {
 			name, value, _ := strings.Cut(header, "=")
-			if err := checker.AddTyped(name, value); err != nil {
+			if err := cmp.Or(MisspeltHeader([]byte(name)), checker.Add([]byte(name), []byte(value))); err != nil {
 				refusal = err.Error()
 			}
 		}
@@ -72,7 +73,7 @@ func FuzzChecker(f *testing.F) {
 	f.Add(DeliverAtHeader, []byte("2027-01-16T08:00:00Z"))
 	f.Fuzz(func(t *testing.T, name string, value []byte) {
 		c := HeaderChecker{Now: now}
-		if c.AddTyped(name, string(value)) == nil && c.Ahead() > MaxDelay.Milliseconds() {
+		if c.Add([]byte(name), value) == nil && c.Ahead() > MaxDelay.Milliseconds() {
 			t.Errorf("%d ms ahead", c.Ahead())
 		}
 	})

@@ -102,7 +102,7 @@ func neededFor(op Operation) (needed []Right) {
 		switch {
 		case op.Verb.deletes():
 			return []Right{May(kmsg.ACLOperationDelete, n)}
-		case op.Verb == SetPolicy:
+		case op.Verb == SetPolicy || op.Verb == Adopt:
 			return []Right{May(kmsg.ACLOperationCreate, n), May(kmsg.ACLOperationAlterConfigs, n)}
 		}
 		return []Right{May(kmsg.ACLOperationCreate, n)}
@@ -113,6 +113,8 @@ func neededFor(op Operation) (needed []Right) {
 	case *Queue:
 		if needed = manage(e.Name); !op.Verb.deletes() {
 			needed = append(append(needed, ToConsume(e.Name)...), Right{kmsg.ACLOperationAlterConfigs, e.Name, true})
+			needed = append(needed, May(kmsg.ACLOperationDescribe, e.Name),
+				Right{kmsg.ACLOperationDescribe, e.Name, true})
 		}
 	case *Consumer:
 		needed = ToConsume(e.Queue)

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestCheck(t *testing.T) {
@@ -46,17 +44,6 @@ func TestStoredForms(t *testing.T) {
 	}
 	if id := TickID("nightly", time.Date(2027, 3, 1, 3, 0, 0, 0, time.FixedZone("", 3600))); id != "nightly@2027-03-01T02:00:00Z" {
 		t.Error(id)
-	}
-}
-
-func TestPartitionIsThatOfProducers(t *testing.T) {
-	const text = "Kundin-Müller-4711"
-	for n := range len(text) {
-		key := text[:n+1]
-		want := kgo.StickyKeyPartitioner(nil).ForTopic("t").Partition(&kgo.Record{Key: []byte(key)}, 997)
-		if got := PartitionOf(key, 997); int(got) != want {
-			t.Errorf("%q: %d, want %d", key, got, want)
-		}
 	}
 }
 

@@ -98,25 +98,30 @@ func (c *conn) route(p *publishing) (err *amqp.Error) {
 	return err
 }
 
-// routeByOwners routes a message past dormant bindings. If one has the publisher's name as its owner,
-// the message is refused. That of another user must not stop the publisher, so it is only reported.
+// routeByOwners routes a message past dormant bindings. Those of other users must not stop the
+// publisher, so they are only reported. Its own ones refuse the message: always if they are from a
+// deleted user of its name, and otherwise if no queue gets it.
 func (c *conn) routeByOwners(topology routing.Topology, exchange *routing.Exchange, p *publishing) *amqp.Error {
-	s := c.server
-	var own *amqp.Error
+	s, missesOwn := c.server, false
+	var unadopted *amqp.Error
 	route, err := topology.Route(exchange, &p.Message, p.keys, func(l routing.Link) bool {
 		allowed := s.Owners.Allows(l)
-		if !allowed && l.Owner.User == c.caller.Principal {
-			own = amqp.Errorf(amqp.AccessRefused, "your route from '%s' to '%s' is dormant, see `balsa user adopt`: %s",
-				l.From.Name, l.To.Name, s.Owners.Rule().Dormant(l))
+		if allowed || l.Owner.User != c.caller.Principal {
+			return allowed
 		}
-		return allowed
+		missesOwn = true
+		if l.Owner.Deleted {
+			unadopted = amqp.Errorf(amqp.AccessRefused, "the route from '%s' to '%s' belongs to a deleted user of "+
+				"your name: see `balsa user adopt`", l.From.Name, l.To.Name)
+		}
+		return false
 	})
-	p.route = route
+	p.route, p.refused = route, missesOwn && len(route.Queues) == 0
 	if route.Dormant != nil {
 		s.notice("a binding routes nothing, because its owner lacks a right: see `balsa doctor`",
 			"vhost", c.vhost, "exchange", route.Dormant.From.Name, "destination", route.Dormant.To.Name)
 	}
-	return cmp.Or(err, own)
+	return cmp.Or(err, unadopted)
 }
 
 // forwardLater makes forward the channel's next command, if it would wait. The reader must go on,

@@ -113,7 +113,8 @@ func (s *startup) warnIfMoved(wanted *queue.Schedule) bool {
 		if s.history.has(configured{scheduleKind, twin.Name, twin.Queue}) ||
 			s.history.has(configured{scheduleKind, wanted.Name, wanted.Queue}) ||
 			s.history == nil && twin.Cron == wanted.Cron && twin.Value == wanted.Value {
-			s.Logger.Warn("a schedule stays on another queue than the configuration says, so that it does not run twice",
+			s.Logger.Warn(
+				"a schedule stays on another queue than the configuration says, so that it does not run twice",
 				"schedule", wanted.Name, "queue", twin.Queue, "configured", wanted.Queue,
 				"remedy", deleteCommand(twin.Queue, twin.Name)+" && "+createCommand(wanted))
 			return true

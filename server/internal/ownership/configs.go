@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -97,6 +98,18 @@ func (r *Rule) mayFilter(by owner.Owner, c *GroupChange) *Refusal {
 // DeleteGroup checks the deletion of a group, beyond Kafka's Delete on the group.
 func (r *Rule) DeleteGroup(by owner.Owner, group string) *Refusal {
 	return r.mayChange(by, group, remove)
+}
+
+// DeleteWithQueue is DeleteGroup for a group that loses its configs together with a queue. Only the
+// group with the queue's name takes its subscriptions along.
+func (r *Rule) DeleteWithQueue(by owner.Owner, group, queue string) *Refusal {
+	change := GroupChange{Group: group}
+	for name := range r.image.GroupConfigs[group] {
+		if group != queue && name != cluster.ShareFilterPrefix+queue {
+			change.Removed = append(change.Removed, name)
+		}
+	}
+	return cmp.Or(r.DeleteGroup(by, group), r.mayFilter(by, &change))
 }
 
 // mayChange refuses to change or delete a group that decides what a queue keeps, unless the caller

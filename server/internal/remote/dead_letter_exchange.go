@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/amqp"
+	"balsa/internal/priority"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/log/batch"
@@ -75,6 +77,9 @@ func (l *DeadLetters) route(
 			dropped = ""
 		default:
 			level := m.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
+			if !m.Properties.Has(amqp.Priority) {
+				level = ownPriority(letter)
+			}
 			if _, ok := byPriority[level]; !ok {
 				byPriority[level] = withOrigin(origin, routing.WithPriority(record, level), letter.Timestamp)
 			}
@@ -118,6 +123,16 @@ func readLetter(
 		}
 	}
 	return routing.MessageOf(&record, q.Name.Name), death, origin
+}
+
+// ownPriority returns the priority that a dead letter has in a header of balsa, or "".
+func ownPriority(letter *batch.Record) string {
+	for _, h := range letter.Headers {
+		if string(h.Key) == priority.Header {
+			return string(h.Value)
+		}
+	}
+	return ""
 }
 
 func deathReason(header string) string {

@@ -100,8 +100,10 @@ func (l *DeadLetters) place(t *cluster.Topic, from cluster.TopicPartition, recor
 }
 
 // insist repeats each write while this node leads the source and the topic exists. If it gave up, the
-// earlier partitions would get the same dead letters at each attempt.
+// earlier partitions would get the same dead letters at each attempt. After a minute it does give up if
+// the metadata has changed, because an operator may have chosen another route.
 func (l *DeadLetters) insist(ctx context.Context, from cluster.TopicPartition, parts []placedLetters) error {
+	began, version := time.Now(), l.Image().Version
 	for len(parts) > 0 {
 		next := &parts[0]
 		written, err := l.write(ctx, *next)
@@ -110,7 +112,9 @@ func (l *DeadLetters) insist(ctx context.Context, from cluster.TopicPartition, p
 			continue
 		}
 		leads := l.Leader(from.Topic, from.Partition).Leader == l.Peers.Node()
-		if l.Image().Topics[next.to.Topic] == nil || !leads || !timers.Sleep(ctx, time.Second) {
+		image := l.Image()
+		outdated := image.Topics[next.to.Topic] == nil || image.Version != version && time.Since(began) > time.Minute
+		if outdated || !leads || !timers.Sleep(ctx, time.Second) {
 			return err
 		}
 		l.Logger.Warn("cannot write dead letters, trying again", "dead-letter topic", next.topic, "err", err)

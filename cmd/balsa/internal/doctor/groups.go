@@ -18,6 +18,7 @@ type idleGroup struct {
 	name  string
 	lag   int64 // negative: it could not be read
 	share bool  // a share group, whose members are workers
+	dead  bool  // the group of a dead-letter queue
 }
 
 // findIdleGroups returns an error if there may be more of them.
@@ -42,7 +43,10 @@ func findIdleGroups(ctx context.Context, cluster *operator.Cluster, queues *queu
 			lag = queueing.UnknownLag
 		}
 		if lag != 0 {
-			idle = append(idle, idleGroup{g.Name, lag, g.Type == operator.ShareGroup})
+			dead := slices.ContainsFunc(stats, func(s queue.Stats) bool {
+				return s.Queue == g.Name && s.HoldsDeadLetters
+			})
+			idle = append(idle, idleGroup{g.Name, lag, g.Type == operator.ShareGroup, dead})
 		}
 	}
 	return idle, unlisted
@@ -87,10 +91,12 @@ func unattended(group string, stats []queue.Stats) (waiting int64, ok bool) {
 func (e *examination) judgeGroups() []finding {
 	const shown = 3
 	slices.SortFunc(e.idle, func(a, b idleGroup) int { return cmp.Or(cmp.Compare(b.lag, a.lag), cmp.Compare(a.name, b.name)) })
-	var waiting, names []string
+	var waiting, dead, names []string
 	for _, g := range e.idle {
-		if g.lag > 0 {
-			waiting = append(waiting, fmt.Sprintf("%s (%d)", g.name, g.lag))
+		if count := fmt.Sprintf("%s (%d)", g.name, g.lag); g.lag > 0 && g.dead {
+			dead = append(dead, count)
+		} else if g.lag > 0 {
+			waiting = append(waiting, count)
 		}
 		if g.lag > 0 && !g.share && len(names) < shown {
 			names = append(names, g.name)
@@ -103,15 +109,24 @@ func (e *examination) judgeGroups() []finding {
 		return []finding{{Check: "groups", Status: isUnknown, Text: "records may wait in topics that this user may not describe"}}
 	case len(e.idle) == 0:
 		return conclude("groups", "no records wait for a group without consumers", nil)
-	case len(waiting) == 0:
+	case len(waiting)+len(dead) == 0:
 		return []finding{{Check: "groups", Status: isUnknown, Text: "cannot read how many records wait for " + e.idle[0].name}}
 	}
-	if more := len(waiting) - shown; more > 0 {
-		waiting = append(waiting[:shown], fmt.Sprintf("and %d more", more))
+	var warnings []finding
+	warn := func(text, remedy string, counts []string) {
+		if more := len(counts) - shown; more > 0 {
+			counts = append(counts[:shown], fmt.Sprintf("and %d more", more))
+		}
+		if len(counts) > 0 {
+			warnings = append(warnings, warningf(remedy, "%s: %s", text, strings.Join(counts, ", ")))
+		}
 	}
 	remedy := "start their workers; `balsa queue stats` shows the messages that wait"
 	if len(names) > 0 {
 		remedy = "start their consumers; `balsa group describe " + safetext.Arguments(names...) + "` shows where they stopped"
 	}
-	return conclude("groups", "", []finding{warningf(remedy, "records wait for groups without consumers: %s", strings.Join(waiting, ", "))})
+	warn("records wait for groups without consumers", remedy, waiting)
+	warn("dead letters wait",
+		"`balsa queue dead-letters QUEUE` shows why, and `balsa queue redrive QUEUE` sends them back", dead)
+	return conclude("groups", "", warnings)
 }

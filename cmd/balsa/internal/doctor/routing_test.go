@@ -18,7 +18,7 @@ func TestRoutingFindings(t *testing.T) {
 	}
 	found := e.judgeRouting()
 	if len(found) != 2 || found[0].Text != "node 1 has blocked 1 AMQP connection, because a disk is full" ||
-		found[0].Status != isFault || found[1].Text != "why" || found[1].Status != isWarning {
+		found[0].Status != isFault || found[1].Text != "why" || found[1].Status != isFault {
 		t.Errorf("%+v", found)
 	}
 }

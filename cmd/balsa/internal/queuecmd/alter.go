@@ -72,6 +72,9 @@ func (c *alterCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Cont
 		return err
 	}
 	defer done()
+	if err := c.check(ctx, std, q, change.Values); err != nil {
+		return q.explain(ctx, err)
+	}
 	defer q.watchLimits(ctx, std, c.Name)()
 	differences, err := q.Change(ctx, change)
 	if wrong, ok := errors.AsType[*queue.SettingError](err); ok {
@@ -81,6 +84,22 @@ func (c *alterCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Cont
 		return q.explain(ctx, err)
 	}
 	return c.print(std, differences)
+}
+
+// check covers what Queues.Change does not look at: a group without settings to change, and a
+// dead-letter exchange.
+func (c *alterCmd) check(ctx context.Context, std *cli.Streams, q *queueClient, values map[string]string) error {
+	if c.Group != "" && c.Group != c.Name {
+		return q.Reads(ctx, c.Group, c.Name)
+	}
+	if _, named := values["dead-letters"]; !named {
+		return nil
+	}
+	if exchange := q.deadLetterExchange(ctx, c.Name); exchange != "" {
+		cli.Warnf(std, "queue %s was declared with dead letters to %s: a dead-letter topic takes its place, "+
+			"and without one it applies", c.Name, exchange)
+	}
+	return nil
 }
 
 func (c *alterCmd) print(std *cli.Streams, differences []queue.Difference) error {

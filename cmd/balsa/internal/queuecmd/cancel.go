@@ -25,7 +25,7 @@ Examples:
 
 // Run cancels every message, also if that fails for some.
 func (c *cancelCmd) Run(ctx context.Context, std *cli.Streams) error {
-	action := messageAction{"cancel", "cancelled", (*queue.Queues).Cancel}
+	action := messageAction{"cancel", "cancelled", "--running prevents its retries", (*queue.Queues).Cancel}
 	if c.Running {
 		action.do = (*queue.Queues).CancelRunning
 	}

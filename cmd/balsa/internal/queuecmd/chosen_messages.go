@@ -28,8 +28,9 @@ type chosenMessages struct {
 
 // messageAction is what a command does with the chosen messages.
 type messageAction struct {
-	verb, past string
-	do         func(*queue.Queues, context.Context, ...queue.ID) ([]queue.Cancellation, error)
+	verb, past   string
+	inFlightHint string
+	do           func(*queue.Queues, context.Context, ...queue.ID) ([]queue.Cancellation, error)
 }
 
 // changedMessage is the result for one id.
@@ -91,14 +92,21 @@ func (c *chosenMessages) run(ctx context.Context, std *cli.Streams, action messa
 	if err != nil {
 		return q.explain(ctx, err)
 	}
+	hint := ""
 	for _, r := range changed {
 		m := changedMessage{ID: r.ID.String(), Groups: r.Groups, Done: r.Done, Unsure: r.Unsure}
 		if r.Err != nil {
 			m.Error = cli.OneLine(r.Err)
 		}
+		if errors.Is(r.Err, queue.ErrInFlight) {
+			hint = action.inFlightHint
+		}
 		results = append(results, m)
 	}
-	return c.report(std, action, results)
+	if err := c.report(std, action, results); err != nil {
+		return cli.Failf(hint, "%w", err)
+	}
+	return nil
 }
 
 // find returns the ids of the messages with --key or --deduplication-id. failed has a result for

@@ -21,5 +21,5 @@ Examples:
 
 // Run promotes every message, also if that fails for some.
 func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
-	return c.run(ctx, std, messageAction{"promote", "promoted", (*queue.Queues).Promote})
+	return c.run(ctx, std, messageAction{"promote", "promoted", "", (*queue.Queues).Promote})
 }

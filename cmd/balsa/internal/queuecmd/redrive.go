@@ -34,7 +34,7 @@ acknowledged. So a crash can duplicate a message, but loses none. Only the group
 Dead letters that arrive meanwhile are not moved, so a message that fails again does not loop. Those that do not
 fit into a full queue stay.
 
-A queue with --unique stays unique: a dead letter is deleted if a later message with its id is not done.
+In a queue with --unique, a dead letter is deleted if a later message with its id is not done.
 
 Examples:
   balsa queue redrive orders --reason expired --plan

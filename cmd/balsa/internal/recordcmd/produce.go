@@ -180,7 +180,7 @@ func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error
 		}
 		if queueing.IsFull(err) {
 			hint = operator.FullRemedy
-		} else if errors.Is(err, kerr.PolicyViolation) && c.Deliver == nil { // Kafka's client drops the broker's message
+		} else if errors.Is(err, kerr.PolicyViolation) && c.Deliver == nil { // franz-go drops the broker's message
 			err = kafkaerr.Explained(err,
 				"a limit is reached: on a queue's length, replicas, deduplication ids or producer ids")
 			hint = "`balsa doctor` and the node's log name the limit and its remedy"

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/log/batch"
 	"balsa/protocol"
 	"balsa/protocol/queue"
 )
@@ -48,10 +49,11 @@ func (c *ProduceCmd) chooseDelivery(
 	queues.Patience = c.DeliveryLimit
 	switch {
 	case !isQueue(limited, client, c.Topic):
-	case c.Partition < 0 && c.Input != inputJSON && c.Compression == "none" && c.Acks == "all":
+	case c.Partition < 0 && c.Input != inputJSON:
+		queues.Compression, _ = batch.ParseCodec(c.Compression) // the flag has only valid values
 		return c.DeliverTo(context.WithoutCancel(ctx), queues, tally)
 	case cmp.Or(c.topicConfigs(limited, client)[queue.ConfigDeduplication], "none") != "none":
-		cli.Warnf(std, "topic %s stores no duplicates, but with --partition, --input json, --compression or --acks "+
+		cli.Warnf(std, "topic %s stores no duplicates within a partition, but with --partition or --input json "+
 			"this command cannot tell them, and counts them as produced", c.Topic)
 	}
 	return func() {}
