@@ -61,8 +61,8 @@ func (t *groupTransport) caughtUpAs(node NodeID) (incarnation, term uint64, ok b
 }
 
 // InSync reports whether this replica leads in an epoch, and knows that one process of node has
-// caught up. incarnation names the process, see Host.Incarnation. The process then has all entries
-// that were committed before it started, or before node became a member. node may be this node.
+// caught up and votes. incarnation names the process, see Host.Incarnation. The process then has all
+// entries that were committed before it started, or before node became a member. node may be this node.
 func (g *Group) InSync(epoch log.Epoch, node NodeID, incarnation uint64) bool {
 	if l := g.Leadership(); l.Epoch != epoch || !l.Ready || !g.trans.leadsIn(uint64(epoch)) {
 		return false
@@ -70,8 +70,10 @@ func (g *Group) InSync(epoch log.Epoch, node NodeID, incarnation uint64) bool {
 	if node == g.host.node {
 		return incarnation == g.host.incarnation
 	}
-	if member, _ := g.isMember(node); !member {
-		return false // a removed member acknowledges the last entries, and then deletes its log
+	// A removed member acknowledges the last entries, and then deletes its log. A rebuilt one cannot
+	// stand in for another replica until it has its vote.
+	if _, voter := g.isMember(node); !voter {
+		return false
 	}
 	// The follower may have caught up when this replica led before. An entry of this term shows
 	// that it also has the entries of the leaders in between.

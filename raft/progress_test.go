@@ -21,7 +21,7 @@ func TestFollowerOfShorterLogCatchesUp(t *testing.T) {
 	}
 }
 
-// A leader speaks only for its epoch, for the process that has acknowledged, and for members.
+// A leader speaks only for its epoch, for the process that has acknowledged, and for voters.
 func TestInSyncIsAboutOneProcess(t *testing.T) {
 	c := newTestCluster(t, 3, everyAppend)
 	c.write("a", 3)
@@ -32,6 +32,12 @@ func TestInSyncIsAboutOneProcess(t *testing.T) {
 	})
 	if g.InSync(epoch, f.id, process+1) || g.InSync(epoch+1, f.id, process) || f.group.InSync(epoch, f.id, process) {
 		t.Error("in sync as another process, in another epoch, or by the word of a follower")
+	}
+	if err := g.raft.DemoteVoter(hraft.ServerID(f.id.server()), 0, 0).Error(); err != nil {
+		t.Fatal(err)
+	}
+	if g.InSync(epoch, f.id, process) {
+		t.Error("in sync without a vote")
 	}
 	if err := g.remove(t.Context(), f.id); err != nil {
 		t.Fatal(err)
