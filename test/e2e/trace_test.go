@@ -295,52 +295,64 @@ func TestColdFetchLeavesBySendfile(t *testing.T) {
 			eventually(t, "every node has all", func() bool { return allStored(t, c, id, batches) })
 			for _, n := range c.Nodes {
 				must(t, n.Kill())
-				must(t, harness.Evict(n.DataDir))
 			}
 			must(t, c.Start(within(t)))
-			m := &meter{}
-			disk := diskRead(t, c)
-			tracers := trace(t, c)
-			// A fetch may read a block of batch headers to find its position. The size of the fetch
-			// decides how much that is relative to the records.
-			consumer := client(t, c, kgo.WithHooks(m), kgo.FetchMaxPartitionBytes(4<<20),
-				kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"cold": {0: kgo.NewOffset().At(0)}}))
-			for read := 0; read < payloadBytes/smallValue; {
-				fetches := consumer.PollFetches(within(t))
-				must(t, fetches.Err())
-				read += fetches.NumRecords()
-			}
-			var sent, read, written int64
-			for _, tr := range tracers {
-				for _, call := range tr.stop(t) {
-					switch {
-					case call.name == "sendfile" && call.on(".log") && call.to(tr.node.Address):
-						sent += call.n
-					case (call.reads() || call.name == "mmap") && call.on(".log"):
-						read += call.n
-					case call.sends() && call.to(tr.node.Address):
-						written += call.n
-					}
+			// Every few seconds after its start a node reads some segments to verify them.
+			eventually(t, "brokers send the segments without reading them into their memory", func() bool {
+				for _, n := range c.Nodes {
+					must(t, harness.Evict(filepath.Join(n.DataDir, "logs", id+"-0")))
 				}
-			}
-			t.Logf("batches of %d bytes: %.4f sent by sendfile, %.4f read, %.4f written to clients; %.4f came from the disk",
-				batches, ratio(sent, batches), ratio(read, batches), ratio(written, batches), ratio(diskRead(t, c)-disk, batches))
-			// Leadership returns to the preferred leader during the test. The consumer may then
-			// drop an answer of the old leader and fetch the same batches again.
-			if m.read < batches || m.read > batches*101/100 {
-				t.Errorf("the consumer got batches of %d bytes, written were %d", m.read, batches)
-			}
-			if sent < batches*99/100 {
-				t.Errorf("%d bytes left by sendfile, want the %d of all batches", sent, batches)
-			}
-			if read > batches/100 {
-				t.Errorf("brokers read %d bytes of segments into their memory to send %d", read, batches)
-			}
-			if written > batches/100 {
-				t.Errorf("brokers wrote %d bytes to clients besides the records", written)
-			}
+				return fetchCold(t, c, batches) <= batches/100
+			})
 		})
 	}
+}
+
+// fetchCold requires that the batches of topic cold leave by sendfile. It returns how many bytes of
+// segments the brokers have read meanwhile.
+func fetchCold(t *testing.T, c *harness.Cluster, batches int64) (read int64) {
+	t.Helper()
+	m := &meter{}
+	disk := diskRead(t, c)
+	tracers := trace(t, c)
+	// A fetch may read a block of batch headers to find its position. The size of the fetch
+	// decides how much that is relative to the records.
+	consumer := client(t, c, kgo.WithHooks(m), kgo.FetchMaxPartitionBytes(4<<20),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"cold": {0: kgo.NewOffset().At(0)}}))
+	defer consumer.Close()
+	for read := 0; read < payloadBytes/smallValue; {
+		fetches := consumer.PollFetches(within(t))
+		must(t, fetches.Err())
+		read += fetches.NumRecords()
+	}
+	var sent, written int64
+	for _, tr := range tracers {
+		for _, call := range tr.stop(t) {
+			switch {
+			case call.name == "sendfile" && call.on(".log") && call.to(tr.node.Address):
+				sent += call.n
+			case (call.reads() || call.name == "mmap") && call.on(".log"):
+				read += call.n
+			case call.sends() && call.to(tr.node.Address):
+				written += call.n
+			}
+		}
+	}
+	t.Logf("batches of %d bytes: %.4f sent by sendfile, %.4f read, %.4f written to clients; %.4f from the disk",
+		batches, ratio(sent, batches), ratio(read, batches), ratio(written, batches),
+		ratio(diskRead(t, c)-disk, batches))
+	// Leadership returns to the preferred leader during the test. The consumer may then
+	// drop an answer of the old leader and fetch the same batches again.
+	if m.read < batches || m.read > batches*101/100 {
+		t.Errorf("the consumer got batches of %d bytes, written were %d", m.read, batches)
+	}
+	if sent < batches*99/100 {
+		t.Errorf("%d bytes left by sendfile, want the %d of all batches", sent, batches)
+	}
+	if written > batches/100 {
+		t.Errorf("brokers wrote %d bytes to clients besides the records", written)
+	}
+	return read
 }
 
 // diskRead returns the bytes that the nodes have read from the disk.
