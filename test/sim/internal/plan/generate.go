@@ -31,12 +31,12 @@ func New(seed uint64) Plan {
 	g.archive()
 	g.accident()
 	g.outages()
-	return g.sorted()
+	return g.finished()
 }
 
 // WithoutArchive returns the plan of a seed without an archive and its steps, and without the outages that
 // need simulated disks.
-func WithoutArchive(seed uint64) Plan { return newGenerator(seed).sorted() }
+func WithoutArchive(seed uint64) Plan { return newGenerator(seed).finished() }
 
 func newGenerator(seed uint64) *generator {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // must be repeatable
@@ -68,7 +68,11 @@ func newGenerator(seed uint64) *generator {
 	return g
 }
 
-func (g *generator) sorted() Plan {
+// finished returns the plan with its steps sorted.
+func (g *generator) finished() Plan {
+	if g.Replicas == 5 && g.lossesOfData() > 1 { // a reassignment may leave three replicas, which survive only one
+		g.Steps = slices.DeleteFunc(g.Steps, func(s Step) bool { return s.Kind == Reassign })
+	}
 	slices.SortStableFunc(g.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	return g.Plan
 }
@@ -98,9 +102,6 @@ func (g *generator) steps() {
 	}
 	for range 1 + g.IntN(5) {
 		g.episode(g.between(0, duration))
-	}
-	if g.Replicas == 5 && g.lossesOfData() > 1 {
-		g.Steps = slices.DeleteFunc(g.Steps, func(s Step) bool { return s.Kind == Reassign }) // it may leave three replicas
 	}
 }
 

@@ -29,6 +29,12 @@ func TestPlansKeepWithinThePromises(t *testing.T) {
 	}
 }
 
+func TestNoReassignmentBesideTwoLostDisks(t *testing.T) {
+	if p := New(5810468); p.Has(Reassign) { // a story of the archive adds one
+		t.Error(&p)
+	}
+}
+
 func TestAnArchiveOnlyAddsToAPlan(t *testing.T) {
 	const seeds = 400
 	archives := 0
