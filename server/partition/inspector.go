@@ -140,7 +140,7 @@ func (p *Partition) reportFindings(in *inspector, h *batch.Header, client string
 	if in.misspelt != nil {
 		p.warn("a producer has misspelt a header", "client", client, "problem", in.misspelt)
 	}
-	if queueing.IsFifo(p.Topic) && p.IsQueue() && (!in.ids || in.shared && !in.keys) {
+	if queueing.IsFifo(p.Topic) && p.IsQueue() && (!in.ids || in.shared && !in.ordered) {
 		p.warn("a queue's name ends with .fifo, but it is not ordered, or does not deduplicate",
 			"remedy", "balsa queue alter --ordered --deduplicate id "+p.Topic)
 	}

@@ -73,6 +73,30 @@ func TestHeadersThatAreOnlyLogged(t *testing.T) {
 	}
 }
 
+func TestFifoNameWithoutItsRulesIsLogged(t *testing.T) {
+	ordered := map[string]string{"share.ordering": "key"}
+	for _, c := range []struct {
+		name, deduplication string
+		group               map[string]string
+		want                bool
+	}{
+		{"t", "none", nil, false},
+		{"t.fifo", "id", ordered, false},
+		{"t.fifo", "none", ordered, true},
+		{"t.fifo", "id", nil, true},
+		{"t.fifo", "id", map[string]string{keylimit.ConfigRate: "1/1s"}, true},
+	} {
+		f := newQueue(t, map[string]string{"queue.deduplication": c.deduplication}, c.group)
+		f.stop()
+		f.image.Topics[topicID].Name = c.name
+		f.start()
+		logged, err := f.sendFrom(batch.CodecNone, keyed("k", "v"))
+		if err != nil || strings.Contains(logged, "balsa queue alter") != c.want {
+			t.Errorf("%+v: %v, logged %q", c, err, logged)
+		}
+	}
+}
+
 func TestDeadLetterKeepsAnInvalidPriority(t *testing.T) {
 	f := newQueue(t, nil, nil)
 	f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel

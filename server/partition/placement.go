@@ -24,6 +24,7 @@ type placement struct {
 	partitions int
 
 	shared       bool // a share group reads the topic
+	ordered      bool // a group is ordered
 	keys         bool // a group has limits by key, or is ordered
 	keyless      bool // a group limits the records without a key
 	ids, content bool // of queue.deduplication
@@ -79,7 +80,8 @@ func (p *Partition) placementAt(now time.Time) *placement {
 	for _, d := range p.delivery.Depths() {
 		configs := image.GroupConfigs[d.Group]
 		r.shared, r.keyless = true, r.keyless || keylimit.LimitsKeyless(configs)
-		r.keys = r.keys || configs["share.ordering"] == cluster.OrderingKey || keylimit.HasLimits(configs)
+		r.ordered = r.ordered || configs["share.ordering"] == cluster.OrderingKey
+		r.keys = r.keys || r.ordered || keylimit.HasLimits(configs)
 	}
 	p.placements.present.Store(r)
 	return r
