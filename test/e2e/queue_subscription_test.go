@@ -185,6 +185,18 @@ func TestSubscribeAfterTheCoordinatorMoved(t *testing.T) {
 	createTopic(t, c, "second", 1)
 	adm := admin(t, c)
 	coordinator := func() int32 { return adm.FindGroupCoordinators(within(t), "workers")["workers"].NodeID }
+	// On a busy machine, another replica may win the first election.
+	eventually(t, "all coordinators are the preferred ones", func() bool {
+		md, err := adm.Metadata(within(t), "__consumer_offsets")
+		must(t, err)
+		partitions := md.Topics["__consumer_offsets"].Partitions
+		for _, p := range partitions {
+			if p.Leader != p.Replicas[0] {
+				return false
+			}
+		}
+		return len(partitions) > 0
+	})
 	preferred := coordinator()
 	must(t, c.Node(preferred).Kill())
 	queues := queue.New(client(t, c))
