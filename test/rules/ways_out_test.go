@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -145,7 +146,9 @@ const shareMember = "c2hhcmUtY29uc3VtZXItMQ"
 func newShareConsumer(c *cell) worker {
 	topics, err := c.admin.ListTopics(c.Context(), c.name)
 	must(c, err)
-	return &shareConsumer{cell: c, broker: c.kafka().SeedBrokers()[0], topic: topics[c.name].ID}
+	// The session ends with its connection, which is idle while a cell waits for a tick.
+	cl := c.kafka(kgo.ConnIdleTimeout(15 * time.Minute))
+	return &shareConsumer{cell: c, broker: cl.SeedBrokers()[0], topic: topics[c.name].ID}
 }
 
 func (w *shareConsumer) receive(limit int) (all []delivery) {
