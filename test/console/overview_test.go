@@ -72,9 +72,9 @@ func TestOverview(t *testing.T) {
 	}
 	last.Signal(syscall.SIGSTOP)
 	for _, w := range windows {
-		w.shows("Node 3 is down.", "no leader for 1 partition") // on the page that was open
+		w.shows("Node 3 is down since", "no leader for 1 partition") // on the page that was open
 		w.picture("banner")
-		w.visit("/cluster", "Node 3 is down.", "16 of 16 internal partitions")
+		w.visit("/cluster", "Node 3 is down since", "16 of 16 internal partitions")
 		w.picture("outage")
 	}
 	last.Signal(syscall.SIGCONT)
