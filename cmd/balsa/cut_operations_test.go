@@ -402,7 +402,7 @@ func withOverflow(n *cutNode) error {
 	n.must(byCommand("queue create jobs --max-messages 1 --overflow reject-publish-dlx")(n))
 	n.send("jobs", "filler")
 	n.root.Send(n.ctx, "jobs", kgo.StringRecord("overflow"))
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // on the simulated clock, for the dead letter
 	return nil
 }
 

@@ -86,13 +86,10 @@ func (q *Queues) changeMessages(ctx context.Context, how messageChange, ids []ID
 		if groups[id.Queue], err = q.groupsOf(ctx, id.Queue, ""); err != nil {
 			return nil, err
 		}
-		for _, group := range groups[id.Queue] {
-			if len(groups[id.Queue]) > 1 && err == nil { // so that no group is left out
-				err = q.mayWork(ctx, group)
+		if len(groups[id.Queue]) > 1 { // a refusal must come before the first group is changed
+			if err := q.mayWork(ctx, groups[id.Queue]...); err != nil {
+				return nil, err
 			}
-		}
-		if err != nil {
-			return nil, err
 		}
 		if topics[id.Queue], err = q.topic(ctx, id.Queue); err != nil {
 			return nil, err

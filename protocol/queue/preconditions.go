@@ -69,11 +69,13 @@ func (q *Queues) needIdle(ctx context.Context, groups []string) error {
 	return nil
 }
 
-// mayWork fails if the client may not be a member of a group. It lets a member leave that never joined.
-func (q *Queues) mayWork(ctx context.Context, group string) error {
-	s := subscription{queues: q, group: group, id: newID()}
-	if _, err := s.heartbeat(ctx, leaveEpoch); kafkaerr.IsDenied(err) {
-		return fmt.Errorf("join group %s: %w", group, err)
+// mayWork fails if the client may not join one of the groups. To find out, it leaves without having joined.
+func (q *Queues) mayWork(ctx context.Context, groups ...string) error {
+	for _, group := range groups {
+		s := subscription{queues: q, group: group, id: newID()}
+		if _, err := s.heartbeat(ctx, leaveEpoch); kafkaerr.IsDenied(err) {
+			return fmt.Errorf("join group %s: %w", group, err)
+		}
 	}
 	return nil
 }

@@ -199,7 +199,8 @@ func (r *redrive) choose(ctx context.Context, l *letters, messages []Message) (c
 		}
 		l.seen[place] = true
 		letter, err := r.homes.parse(ctx, message.Record)
-		if err == nil && r.Filter.matches(r.queue, &letter) {
+		matches := err == nil && r.Filter.matches(r.queue, &letter)
+		if matches {
 			err = r.checkRecipient(ctx, &letter)
 		}
 		if _, gone := errors.AsType[*GroupError](err); gone {
@@ -211,7 +212,7 @@ func (r *redrive) choose(ctx context.Context, l *letters, messages []Message) (c
 			l.left, unknown = append(l.left, place), err
 			continue
 		}
-		matches := r.Filter.matches(r.queue, &letter) && !r.mustKeep(&letter)
+		matches = matches && !r.mustKeep(&letter)
 		wanted := r.Limit == 0 || r.finished()+len(chosen) < r.Limit
 		old := l.there[message.Partition] != nil && message.Offset < l.there[message.Partition].end
 		if old && wanted && matches && (r.Discard || cmp.Or(r.To, letter.Queue) != "" && (!letter.Truncated || r.Edit != nil)) {

@@ -61,7 +61,4 @@ func (img *Image) Placement(queue string) queueing.Placement {
 }
 
 // Gathers says whether the messages of a queue that have no key and no id belong into partition 0.
-func (img *Image) Gathers(queue string) bool {
-	p := img.Placement(queue)
-	return p.Content || p.Keyless
-}
+func (img *Image) Gathers(queue string) bool { return img.Placement(queue).Gathers() }

@@ -102,10 +102,11 @@ func (b *Broker) markQueues(img *cluster.Image, req *kmsg.MetadataRequest, topic
 			isQueue := int64(0)
 			if b.Configs.IsQueue(img, *mt.Topic) {
 				isQueue = 1
-				if img.Gathers(*mt.Topic) {
-					mt.UnknownTags.Set(protocol.TagGather, nil)
+				placement := img.Placement(*mt.Topic)
+				if placement.Gathers() {
+					mt.UnknownTags.Set(tagged.Gather, nil)
 				}
-				if img.Placement(*mt.Topic).Keyless {
+				if placement.Keyless {
 					mt.UnknownTags.Set(tagged.GatherAll, nil)
 				}
 			}

@@ -11,7 +11,7 @@ import (
 
 // Query chooses things. An empty field chooses all.
 type Query struct {
-	User    string // the name of their owner, who may be deleted
+	User    string // their owner's name, even of a deleted user
 	Topic   string // see Thing.Topic
 	Dormant bool   // only those without effect
 }
@@ -30,7 +30,7 @@ func (q *Query) Matches(t *Thing) bool {
 		(!q.Dormant || t.Dormant != "")
 }
 
-// Kind says what is owned. The numbers are sent to clients.
+// Kind is the type of a Thing. The numbers are sent to clients.
 type Kind uint8
 
 // The kinds of things.

@@ -29,7 +29,7 @@ func IsFull(err error) bool {
 	return errors.Is(err, kerr.PolicyViolation) && strings.Contains(err.Error(), OverflowReason)
 }
 
-// OnFull says what a sender needs from a queue that has no room for a part of its batch.
+// OnFull selects the answer of a queue that has no room for a part of a batch.
 type OnFull uint8
 
 const (

@@ -31,6 +31,9 @@ func (p Placement) Of(key, id, value []byte) (partition int32, fixed bool) {
 	return 0, false
 }
 
+// Gathers says whether messages without a key and an id go to partition 0.
+func (p Placement) Gathers() bool { return p.Content || p.Keyless }
+
 // ContentID returns the id of a message without IDHeader, in a queue that deduplicates by content.
 func ContentID(value []byte) []byte {
 	sum := sha256.Sum256(value)

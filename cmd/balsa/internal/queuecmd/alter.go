@@ -56,7 +56,7 @@ Examples:
   balsa queue alter orders --group billing --rate 100/1m`
 }
 
-// Run prints each change, and what it does to stored messages.
+// Run prints each change and its effect on stored messages.
 func (c *alterCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Context) error {
 	change := queue.Change{Queue: c.Name, Group: c.Group, Values: map[string]string{}, ValidateOnly: c.Plan}
 	for _, element := range command.Path {
@@ -86,7 +86,7 @@ func (c *alterCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Cont
 	return c.print(std, differences)
 }
 
-// check covers what Queues.Change does not look at: a group without settings to change, and a
+// check covers two cases that Queues.Change ignores: a group without settings to change, and a
 // dead-letter exchange.
 func (c *alterCmd) check(ctx context.Context, std *cli.Streams, q *queueClient, values map[string]string) error {
 	if c.Group != "" && c.Group != c.Name {

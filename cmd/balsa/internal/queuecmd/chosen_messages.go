@@ -26,7 +26,7 @@ type chosenMessages struct {
 	Quiet bool     `short:"q" help:"No summary."`
 }
 
-// messageAction is what a command does with the chosen messages.
+// messageAction is a command's operation on the chosen messages.
 type messageAction struct {
 	verb, past   string
 	inFlightHint string
