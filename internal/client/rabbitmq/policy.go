@@ -36,7 +36,7 @@ var counterparts = map[string]string{
 	"alternate-exchange": routing.ArgAlternate, "message-ttl": routing.ArgMessageTTL, "expires": routing.ArgExpires,
 	"dead-letter-exchange": routing.ArgDeadLetterExchange, "dead-letter-routing-key": routing.ArgDeadLetterKey,
 	"max-length": routing.ArgMaxLength, "max-length-bytes": routing.ArgMaxBytes, "overflow": routing.ArgOverflow,
-	"delivery-limit": routing.ArgDeliveryLimit,
+	"delivery-limit": routing.ArgDeliveryLimit, "consumer-timeout": routing.ArgConsumerTimeout,
 }
 
 // foreign has the keys that a type of queue does not know in RabbitMQ 4. It skips a whole policy that

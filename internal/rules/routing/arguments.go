@@ -26,6 +26,8 @@ const (
 	ArgMaxPriority        = "x-max-priority"
 	ArgDeliveryLimit      = "x-delivery-limit"
 	ArgSingleActive       = "x-single-active-consumer"
+	// ArgConsumerTimeout is neither checked nor compared in a declaration, as in RabbitMQ.
+	ArgConsumerTimeout = "x-consumer-timeout"
 )
 
 // The arguments of exchanges and bindings.
@@ -218,6 +220,16 @@ func (q *Queue) Expires() time.Duration {
 	}
 	ms, _ := q.limit(ArgExpires)
 	return time.Duration(ms) * time.Millisecond
+}
+
+// ConsumerTimeout returns how long a consumer may hold a message unacknowledged; 0: for ever. q may be
+// nil.
+func (q *Queue) ConsumerTimeout() time.Duration {
+	if q == nil {
+		return 0
+	}
+	ms, _ := q.limit(ArgConsumerTimeout)
+	return time.Duration(min(max(ms, 0), maxMillis)) * time.Millisecond
 }
 
 // OutlivesMessages says whether x-message-ttl ends no later than x-expires.
