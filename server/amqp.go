@@ -80,6 +80,10 @@ func (s *Server) amqpConfig() amqpserver.Config {
 	}
 }
 
+func (s *Server) exchangeTraffic(ctx context.Context) routing.Traffic {
+	return s.frontEnds.amqp.Traffic(ctx).Traffic
+}
+
 // AMQPAddr returns the address at which clients of RabbitMQ reach this broker; empty without
 // config.AMQPListen.
 func (s *Server) AMQPAddr() string {

@@ -55,13 +55,22 @@ func launch(t *testing.T, p platform.Platform, c config.Config) (s *Server, stop
 // launchThree runs a cluster in this process, where the race detector sees it.
 func launchThree(t *testing.T) (addresses []string, stopLast func()) {
 	t.Helper()
+	nodes, stopLast := launchNodes(t, configWithAMQP)
+	for _, s := range nodes {
+		addresses = append(addresses, s.AMQPAddr())
+	}
+	return addresses, stopLast
+}
+
+func launchNodes(t *testing.T, configure func(*testing.T) config.Config) (nodes []*Server, stopLast func()) {
+	t.Helper()
 	ports, err := harness.FreePorts(3)
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes := make([]*Server, len(ports))
+	nodes = make([]*Server, len(ports))
 	for i := range nodes {
-		c := configWithAMQP(t)
+		c := configure(t)
 		c.NodeID = int32(i + 1)
 		for j, port := range ports {
 			c.Peers = append(c.Peers, config.Peer{ID: int32(j + 1), Address: fmt.Sprint("127.0.0.1:", port)})
@@ -70,9 +79,8 @@ func launchThree(t *testing.T) (addresses []string, stopLast func()) {
 	}
 	for _, s := range nodes {
 		<-s.Ready()
-		addresses = append(addresses, s.AMQPAddr())
 	}
-	return addresses, stopLast
+	return nodes, stopLast
 }
 
 func TestAMQPTranscripts(t *testing.T) {

@@ -87,6 +87,7 @@ func (s *Server) openKafka() error {
 		ArchiveOnly:   s.manager.ArchiveOnly,
 		Health:        s.health,
 		History:       s.lastHour,
+		Traffic:       s.exchangeTraffic,
 		SQSPort:       s.sqsPort,
 		FetchMaxBytes: int(s.config.FetchMaxBytes),
 		FetchSessions: s.config.FetchSessionCacheSize,

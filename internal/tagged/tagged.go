@@ -142,6 +142,9 @@ const (
 	// Topology reads the AMQP topology. It has no value in a request, and routing.Entries in the
 	// response.
 	Topology = 10050 // DescribeClusterRequest, DescribeClusterResponse
+	// Traffic reads the counts of AMQP's exchanges. It has no value in a request, and routing.Traffic in
+	// the response.
+	Traffic = 10051 // DescribeClusterRequest, DescribeClusterResponse
 	// Owned is an owned.Query, and in the response owned.Things. Only brokers that enforce ACLs answer.
 	Owned = 10070 // DescribeClusterRequest, DescribeClusterResponse
 	// NodeState has no value in a request. The brokers of the response then have a nodestate.State as

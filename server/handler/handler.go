@@ -13,6 +13,7 @@ import (
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/nodestate"
+	"balsa/internal/rules/routing"
 	"balsa/log"
 	"balsa/protocol"
 	"balsa/raft"
@@ -179,6 +180,8 @@ type Broker struct {
 	Health func() protocol.Health
 	// History has the last hour of topics and groups, and learns of workers. May be nil.
 	History *history.Node
+	// Traffic asks all nodes for the counts of AMQP's exchanges. May be nil.
+	Traffic func(context.Context) routing.Traffic
 	// Hurry is called for a partition without a leader whose topic a client has asked for by name.
 	// Its election then comes before others. May be nil.
 	Hurry func(topic cluster.TopicID, partition int32)

@@ -81,3 +81,17 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 	}
 	resp.UnknownTags.Set(tagged.Topology, wire.Append(nil, &entries))
 }
+
+// addTraffic adds the counts of the exchanges that the caller may see, if the request asks for them.
+func (b *Broker) addTraffic(ctx context.Context, r *Request, tags *kmsg.Tags, resp *kmsg.DescribeClusterResponse) {
+	if b.Traffic == nil || !protocol.HasTag(tags, tagged.Traffic) {
+		return
+	}
+	traffic := b.Traffic(ctx)
+	for name := range traffic.Exchanges {
+		if !routing.Visible(&routing.Exchange{Name: name}, r.Rights) {
+			delete(traffic.Exchanges, name)
+		}
+	}
+	resp.UnknownTags.Set(tagged.Traffic, wire.Append(nil, &traffic))
+}

@@ -52,6 +52,8 @@ const (
 
 	Recover      = 44 // plans or carries out a recovery from a lost majority
 	RecoveryStep = 45 // takes one step of it
+
+	Traffic = 46 // reads the counts of a broker's AMQP clients by exchange and by queue
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -108,6 +110,8 @@ var services = [...]rules{
 
 	Recover:      {"Recover", time.Hour, small, fenced},
 	RecoveryStep: {"RecoveryStep", 10 * time.Minute, lists, fenced},
+
+	Traffic: {"Traffic", time.Second, small, liveProcess},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the
@@ -115,7 +119,7 @@ var services = [...]rules{
 func MayRelay(number uint8) bool {
 	switch number % enveloped {
 	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
-		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders:
+		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders, Traffic:
 		return true
 	}
 	return false

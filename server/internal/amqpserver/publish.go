@@ -27,6 +27,7 @@ type publishing struct {
 	sequence uint64 // of its confirm; 0: it gets none
 	element  *list.Element
 	pending  int  // answers that it waits for
+	copies   int  // that it has sent to queues
 	routed   bool // some destination exists
 	refused  bool // some destination lacks it
 }
@@ -164,6 +165,7 @@ func (ch *channel) forward(p *publishing) {
 		}
 		c.beginSending(p.bytes)
 		p.pending++
+		p.copies++
 		s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, routing.WithPriority(record, level), queue})
 	}
 	p.answered()

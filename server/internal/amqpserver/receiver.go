@@ -134,6 +134,7 @@ func fitting(headers amqp.Table) (kept amqp.Table) {
 // basic.get. The caller holds conn.mu, and has taken unackedBytes.
 func (ch *channel) track(m *queue.Message, by *consumer, noAck bool) (tag uint64) {
 	ch.server.counts.delivered.Add(1)
+	ch.server.traffic.countDelivery(m, by != nil, noAck)
 	d := &delivery{tag: ch.unacked.nextTag(), receipt: m.Receipt, lockedUntil: m.LockedUntil}
 	if d.lingers = by != nil && by.lingers; noAck {
 		ch.queueSettlements(settlement{d, queue.Accept})

@@ -82,6 +82,7 @@ type Server struct {
 	serving sync.WaitGroup
 	numbers atomic.Uint64 // of connections and consumers
 	counts  counters
+	traffic traffic
 	uses    sync.Map // by topic: the time from which its use is stored again
 	notices throttle.LogLines[string]
 
@@ -117,6 +118,8 @@ func New(c Config) *Server {
 	s.operations.flush, s.replies.flush = s.decide, s.sendReplies
 	peer.Handle(c.Peers, repliesService, s.serveReplies)
 	peer.Handle(c.Peers, holdersService, s.serveHolders)
+	s.traffic.follow(c.Machine.Image)
+	peer.Handle(c.Peers, trafficService, s.serveTraffic)
 	return s
 }
 

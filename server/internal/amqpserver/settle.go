@@ -66,6 +66,7 @@ func settlementsOf(deliveries []*delivery, kind queue.Kind) []settlement {
 // no later message overtakes it. The caller holds conn.mu.
 func (ch *channel) finish(all []settlement) {
 	for _, s := range all {
+		ch.server.traffic.countAck(&s.receipt, s.kind)
 		if ch.unacked.remove(s.delivery); s.kind != queue.Release {
 			s.consumer.refund()
 		}
