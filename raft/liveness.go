@@ -12,6 +12,13 @@ func (h *Host) Alive(node NodeID) bool {
 	return p != nil && p.beats.alive()
 }
 
+// Refuses reports whether the host of a node has refused the last connection. Then no process runs
+// there, unless a firewall has answered.
+func (h *Host) Refuses(node NodeID) bool {
+	p := h.peer(node)
+	return p != nil && p.refuses.Load()
+}
+
 // hears is like Alive, but also counts a response that may be old. Elections use it, so that a
 // pause of this node deposes no leader.
 func (h *Host) hears(node NodeID) bool {

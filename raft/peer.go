@@ -25,6 +25,7 @@ type peer struct {
 	changed chan struct{} // closed and replaced when session changes
 
 	incarnation atomic.Uint64 // of the last session; 0: there was none
+	refuses     atomic.Bool   // its host has refused the last connection
 	duplicates  duplicates
 
 	beats heartbeats
@@ -94,8 +95,9 @@ func (p *peer) run(ctx context.Context) {
 	reported := false // peerDied was called for lastIncarnation
 	for ctx.Err() == nil {
 		s, err := p.connect(ctx, failed)
+		p.refuses.Store(errors.Is(err, syscall.ECONNREFUSED))
 		if err != nil {
-			if lastIncarnation != 0 && !reported && errors.Is(err, syscall.ECONNREFUSED) {
+			if lastIncarnation != 0 && !reported && p.refuses.Load() {
 				// The host is up and nothing listens, so the process is gone.
 				reported = true
 				p.host.peerDied(p.node, "its host refuses connections")

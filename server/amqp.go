@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
+	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/internal/amqpserver"
 	"balsa/server/network"
@@ -52,7 +55,10 @@ func (s *Server) amqpConfig() amqpserver.Config {
 	clients := newPerCaller(func(caller access.Caller) *amqpserver.Client {
 		own := s.Client(caller)
 		caller.Routed = s.config.Authorize
-		return &amqpserver.Client{Send: own.Request, Queues: queue.New(own), Routed: queue.New(s.Client(caller))}
+		return &amqpserver.Client{
+			Send: own.Request, Broker: func(node raft.NodeID) kmsg.Requestor { return own.Broker(int(node)) },
+			Queues: queue.New(own), Routed: queue.New(s.Client(caller)),
+		}
 	})
 	var rights access.Cache
 	return amqpserver.Config{
@@ -65,6 +71,8 @@ func (s *Server) amqpConfig() amqpserver.Config {
 		HasLeader: s.leaders.HasLeader,
 		Peers:     s.peers,
 		Shares:    s.remote.ShareStates,
+		Push:      s.frontEnds.push,
+		Refuses:   s.host.Refuses,
 		Control:   s.control,
 		Client:    func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
 		Rights: func(c access.Caller) *access.Rights {

@@ -10,6 +10,7 @@ import (
 	"balsa/server/gateway"
 	"balsa/server/handler"
 	"balsa/server/internal/amqpserver"
+	"balsa/server/internal/push"
 	"balsa/server/internal/resources"
 	"balsa/server/network"
 	"balsa/server/sqs"
@@ -28,6 +29,7 @@ type frontEnds struct {
 	forwarded   sync.Map           // the context.CancelFunc of each sqsRequest under way, by its ID
 	admin       *httpserver.Server // for administrators, probes and Prometheus; nil: there is none
 
+	push         *push.Service
 	amqp         *amqpserver.Server
 	amqpListener *clientListener // nil without config.AMQPListen
 
@@ -63,6 +65,7 @@ func (s *Server) openKafka() error {
 	if err := s.openGuard(); err != nil {
 		return err
 	}
+	memory := delivery.NewMemory(shareMemory)
 	s.frontEnds.requests = handler.NewDispatcher(&handler.Broker{
 		Node:          s.node,
 		SASL:          authentication,
@@ -91,7 +94,8 @@ func (s *Server) openKafka() error {
 		SQSPort:       s.sqsPort,
 		FetchMaxBytes: int(s.config.FetchMaxBytes),
 		FetchSessions: s.config.FetchSessionCacheSize,
-		ShareMemory:   delivery.NewMemory(shareMemory),
+		ShareMemory:   memory,
+		PushedTo:      s.pushedTo,
 		ShareSessions: s.config.MaxShareSessions,
 		RackAware:     s.config.ReplicaSelector == config.RackAwareReplicaSelector,
 		Isolation:     s.leaders.Contact,
@@ -103,6 +107,7 @@ func (s *Server) openKafka() error {
 
 		MaxConnections: func() int { return s.connectionLimits().All },
 	})
+	s.openPush(memory)
 	s.frontEnds.gateway = gateway.New(gateway.Config{
 		Node:    s.node,
 		Local:   s.frontEnds.requests,

@@ -61,6 +61,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.createInitial(background) })
 	wg.Go(func() { s.runSchedules(background) })
 	wg.Go(func() { s.runHistory(background) })
+	wg.Go(func() { s.frontEnds.push.Run(background) })
 	wg.Go(func() { s.frontEnds.amqp.Run(background) })
 	// The admin port opens before the clients' ports, so that probes see the start.
 	s.frontEnds.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) })

@@ -15,6 +15,23 @@ import (
 type NearClient interface {
 	// Node returns the id of that broker. Requests to it need no connection.
 	Node() int32
+	// Leaders describes a topic by that broker's metadata, without a request. ok is false unless the
+	// caller may describe the topic, and each partition has a leader. A Metadata request then says why.
+	Leaders(topic string) (_ Leaders, ok bool)
+}
+
+// Leaders has the facts of a topic that sending and acknowledging need.
+type Leaders struct {
+	ID      [16]byte
+	Nodes   []int32 // by partition
+	IsQueue bool
+	// Content and Keyless are those of queueing.Placement.
+	Content, Keyless bool
+}
+
+// LocalLeaders is a gateway.Local that implements NearClient.Leaders.
+type LocalLeaders[Caller any] interface {
+	Leaders(caller Caller, topic string) (_ Leaders, ok bool)
 }
 
 // Versioned is a peer.Message that decides which version of the metadata its call requires.

@@ -37,6 +37,7 @@ type Queues struct {
 	client kmsg.Requestor
 	broker func(id int32) kmsg.Requestor // Client.Broker
 	near   int32                         // the broker in this process, or -1
+	local  extension.NearClient          // nil: there is no such broker
 	cursor atomic.Uint32                 // chooses the partition of the next messages without a key
 
 	level atomic.Int32 // the cluster has at least this level of queueFeature
@@ -60,7 +61,7 @@ func New[B kmsg.Requestor](client Client[B]) *Queues {
 	q := &Queues{client: client, broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) }, near: -1}
 	q.decoding = make(chan struct{}, runtime.GOMAXPROCS(0))
 	if c, ok := any(client).(extension.NearClient); ok {
-		q.near = c.Node()
+		q.near, q.local = c.Node(), c
 	}
 	return q
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/acquired"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
 	"balsa/protocol"
@@ -190,7 +191,7 @@ func (m *Member) acquired(
 				continue
 			}
 			m.queues.decoding <- struct{}{}
-			records, failed := recordsOf(topic, p)
+			records, failed := acquired.Decode(topic, p.Partition, p.Records)
 			<-m.queues.decoding
 			if failed != nil {
 				err = fmt.Errorf("read records of %v: %w", from, failed)
@@ -218,51 +219,19 @@ func (m *Member) acquired(
 // shortID returns the part of a topic's id that receipts have.
 func shortID(id [16]byte) uint32 { return binary.BigEndian.Uint32(id[:]) }
 
-// match finds the records in ranges of acquired offsets; both ascend. A response has whole batches,
-// so some records are not acquired. missing are the acquired offsets without a record, as
-// compaction and transaction markers leave them. If the records are not complete, because one was
-// unreadable, the offsets behind the last record of a range are not missing.
-func match(
-	ranges []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord, records []*kgo.Record, complete bool,
-) (messages []Message, missing []int64) {
-	for _, acquired := range ranges {
-		count := min(acquired.LastOffset-acquired.FirstOffset+1, int64(len(records)))
-		messages = slices.Grow(messages, int(max(count, 0)))
-		next := acquired.FirstOffset // the first offset that is not matched yet
-		for ; len(records) > 0 && records[0].Offset <= acquired.LastOffset; records = records[1:] {
-			record := records[0]
-			if record.Offset < next { // not acquired
-				continue
-			}
-			missing = appendOffsets(missing, next, record.Offset)
-			message := Message{Record: record, Deliveries: int(acquired.DeliveryCount)}
-			if at, ok := protocol.CountTag(&acquired.UnknownTags, protocol.TagFirstDelivery); ok {
-				message.FirstReceived = time.UnixMilli(at)
-			}
-			messages = append(messages, message)
-			next = record.Offset + 1
-		}
-		if complete {
-			missing = appendOffsets(missing, next, acquired.LastOffset+1)
-		}
+// match returns the messages and the missing offsets of acquired.Match.
+func match(ranges []acquired.Range, records []*kgo.Record, complete bool) (messages []Message, missing []int64) {
+	var count int64
+	for i := range ranges {
+		count += min(max(ranges[i].LastOffset-ranges[i].FirstOffset+1, 0), int64(len(records)))
 	}
+	messages = slices.Grow(messages, int(min(count, int64(len(records)))))
+	missing = acquired.Match(ranges, records, complete, func(record *kgo.Record, in *acquired.Range) {
+		message := Message{Record: record, Deliveries: int(in.DeliveryCount)}
+		if at, ok := protocol.CountTag(&in.UnknownTags, protocol.TagFirstDelivery); ok {
+			message.FirstReceived = time.UnixMilli(at)
+		}
+		messages = append(messages, message)
+	})
 	return messages, missing
-}
-
-// appendOffsets appends the offsets from first to end, which is excluded.
-func appendOffsets(offsets []int64, first, end int64) []int64 {
-	for ; first < end; first++ {
-		offsets = append(offsets, first)
-	}
-	return offsets
-}
-
-// recordsOf decodes the batches of a partition. Some records may be there together with an error.
-func recordsOf(topic string, p *kmsg.ShareFetchResponseTopicPartition) ([]*kgo.Record, error) {
-	fetched := kmsg.NewFetchResponseTopicPartition()
-	fetched.Partition, fetched.RecordBatches = p.Partition, p.Records
-	partition, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
-		Topic: topic, Partition: p.Partition,
-	}, &fetched, kgo.DefaultDecompressor(), nil)
-	return partition.Records, partition.Err
 }

@@ -1,12 +1,10 @@
 package queue
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/priority"
+	"balsa/internal/rules/acquired"
 )
 
 // Priority says how urgent a message is. Each partition of a queue delivers more urgent messages
@@ -43,23 +41,11 @@ func PriorityOf(r *kgo.Record) Priority {
 	return Normal
 }
 
-// urgency returns the priority that a message has in its queue. It is 0 without a header.
-func (m *Message) urgency() int {
-	if m.maxPriority == 0 {
-		return int(PriorityOf(m.Record))
-	}
-	value, _ := headerOf(m.Headers, priority.Header)
-	rank, _ := priority.Rank(value)
-	return int(min(rank, m.maxPriority))
-}
-
-// urgentFirst sorts received messages by priority, because a response has them in the order of their
-// offsets. An ordered group gets one message of each key, so no order of a key can break. With a
-// KeyLimit it gets several, and they stay as they are.
+// urgentFirst sorts received messages by priority. An ordered group gets one message of each key, so no
+// order of a key can break. With a KeyLimit it gets several, and they stay as they are.
 func (m *Member) urgentFirst(messages []Message) []Message {
-	special := func(m Message) bool { return m.urgency() != 0 }
-	if m.config.KeyLimit <= 1 && slices.ContainsFunc(messages, special) {
-		slices.SortStableFunc(messages, func(a, b Message) int { return cmp.Compare(b.urgency(), a.urgency()) })
+	if m.config.KeyLimit <= 1 {
+		acquired.SortUrgentFirst(messages, func(m Message) int { return acquired.Urgency(m.Record, m.maxPriority) })
 	}
 	return messages
 }

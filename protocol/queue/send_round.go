@@ -46,7 +46,7 @@ func (r *sendRound) run(ctx context.Context, calls ...*sendCall) {
 	}
 	var t topic
 	err := r.retry(ctx, func() (err error) {
-		if t, err = r.topic(ctx, r.queue); err == nil {
+		if t, err = r.leadersOf(ctx, r.queue); err == nil {
 			r.producer, err = r.Queues.producer(ctx)
 		}
 		return err

@@ -57,7 +57,7 @@ func (m *Member) findTopics(ctx context.Context) ([]topic, error) {
 		delete(subscribed, m.config.Queue)
 		names = slices.Sorted(maps.Keys(subscribed))
 	}
-	own, err := m.queues.topic(ctx, m.config.Queue)
+	own, err := m.queues.leadersOf(ctx, m.config.Queue)
 	if err != nil {
 		return nil, err
 	}

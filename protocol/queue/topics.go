@@ -72,6 +72,24 @@ func (q *Queues) topic(ctx context.Context, name string) (topic, error) {
 	return topics[name], err
 }
 
+// leadersOf is topic for callers that need no replicas. In a broker's process it usually needs no request.
+func (q *Queues) leadersOf(ctx context.Context, name string) (topic, error) {
+	if q.local == nil {
+		return q.topic(ctx, name)
+	}
+	known, ok := q.local.Leaders(name)
+	if !ok {
+		return q.topic(ctx, name)
+	}
+	t := topic{name: name, id: known.ID, isQueue: known.IsQueue, toldQueue: true}
+	t.placement = queueing.Placement{Partitions: len(known.Nodes), Content: known.Content, Keyless: known.Keyless}
+	t.partitions = make([]kmsg.MetadataResponseTopicPartition, len(known.Nodes))
+	for i, node := range known.Nodes {
+		t.partitions[i].Partition, t.partitions[i].Leader = int32(i), node
+	}
+	return t, nil
+}
+
 // topics returns topics of any kind by their names. If one of them does not exist, there are the
 // others, together with a *NotFoundError.
 func (q *Queues) topics(ctx context.Context, names ...string) (map[string]topic, error) {

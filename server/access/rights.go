@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/wire"
 	"balsa/server/acl"
 	"balsa/server/cluster"
 )
@@ -23,6 +24,16 @@ type Caller struct {
 	// Routed says that a front end sends messages that an exchange has routed. It has checked the
 	// rights of the caller and of the bindings' owners, so the caller may write to any topic.
 	Routed bool
+}
+
+// Fields is the layout of a caller in calls between brokers.
+func (c *Caller) Fields(f *wire.Fields) {
+	f.Str(&c.Principal.Type)
+	f.Str(&c.Principal.Name)
+	f.Str(&c.Host)
+	f.Str(&c.Listener)
+	f.Str(&c.ClientID)
+	f.Bits(&c.Token, &c.Routed) // earlier releases ignore Routed, and check the ACLs
 }
 
 // Rights decides which operations a caller may run in one request. Nil Rights allow everything. Not

@@ -111,6 +111,11 @@ func (e *Engine) Release(group, member string) {
 	if err != nil {
 		return
 	}
+	e.releaseMember(s, member)
+}
+
+// releaseMember releases all records of a member. The caller holds e.mu.
+func (e *Engine) releaseMember(s *sharePartition, member string) {
 	e.proposeAll(s, func() share.Change { return s.leader.ReleaseMember(member, s.policy) })
 	e.wakeNextFetch(s)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/log"
 	"balsa/server/share"
 )
 
@@ -27,6 +28,8 @@ type AcquireArgs struct {
 	OverLimit     bool          // fail if records wait because overLimitFrom or more are in flight
 	// Abandons says that the member may have dropped its records of an earlier leader: see inherited.go.
 	Abandons bool
+	// Peers are the other consumers of a standing fetch. A hand-off leaves each its part of the batch.
+	Peers int
 }
 
 // Records are acquired records. The field Records has their batches, which may have other records,
@@ -125,10 +128,15 @@ func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 	return nil, err
 }
 
+// available estimates the records before end that a group can acquire. The caller holds Engine.mu.
+func (s *sharePartition) available(end log.Offset, now int64) int {
+	return int(s.index.Open(now)) + int(max(end-s.index.Fed(), 0))
+}
+
 // fetchLimit returns how many of the available records one fetch may acquire; 0 means all. While
 // several fetches of the group wait, the records are divided among them. The caller holds e.mu.
-func (e *Engine) fetchLimit(s *sharePartition, available int) int {
-	n := e.waiting.count(s.group)
+func (e *Engine) fetchLimit(s *sharePartition, available, peers int) int {
+	n := e.waiting.count(s.group) + peers
 	if n <= 1 {
 		return 0
 	}

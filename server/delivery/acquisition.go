@@ -158,15 +158,16 @@ func (a *acquisition) acquire(s *sharePartition) step {
 	e := a.engine
 	args := e.acquireArgs(s, &a.args)
 	if a.index != s.index {
-		available := int(s.index.Open(args.Now)) + int(max(a.end-s.index.Fed(), 0))
-		limitRecords(&args, e.fetchLimit(s, available))
+		limitRecords(&args, e.fetchLimit(s, s.available(a.end, args.Now), 0))
 		a.index, a.fetch = s.index, lanes.Fetch{
 			Max: args.MaxRecords, Whole: !args.RecordLimit, KeyRecords: args.KeyRecords,
 			Sorts: share.Detached(args.Member), // package queue does
 		}
 	}
 	selected := s.index.Select(&a.fetch, args, &a.pieces)
-	a.out.count += countRecords(selected.Acquired)
+	n := countRecords(selected.Acquired)
+	a.out.count += n
+	s.spendCredit(n)
 	if len(selected.Acquired) > 0 && args.Now < s.idleUntil {
 		s.idleUntil = args.Now + graceMs // the member is about to fetch again
 	}

@@ -43,7 +43,7 @@ func (e *Engine) Admit(b batch.Batch, base log.Offset, rules queueing.Rules, mos
 		if s == nil {
 			s, _ = e.update(group) // for noteFetch; nil after an error
 		}
-		if s != nil && e.waiting.count(group) > 0 {
+		if s != nil && (s.credit > 0 || e.waiting.count(group) > 0) {
 			s.idleUntil = e.Now().UnixMilli() + graceMs
 		}
 		if !rules.Rejects() || most == 0 {
@@ -56,7 +56,9 @@ func (e *Engine) Admit(b batch.Batch, base log.Offset, rules queueing.Rules, mos
 		case s.census.isBehind(), e.CaughtUp != nil && !e.CaughtUp():
 			return nil, fmt.Errorf("%w: the waiting messages are being counted", kerr.KafkaStorageError)
 		case s.census != nil:
-			lengths = append(lengths, groupLength{group, e.expectedLength(s, committed)})
+			l := groupLength{group: group, length: e.expectedLength(s, committed)}
+			l.credit = l.discount(s.usableCredit())
+			lengths = append(lengths, l)
 		}
 	}
 	end := base + log.Offset(b.Header().LastOffsetDelta) + 1
@@ -79,6 +81,7 @@ func (e *Engine) Admit(b batch.Batch, base log.Offset, rules queueing.Rules, mos
 type groupLength struct {
 	group string
 	length
+	credit int64 // further records that its consumers take at once
 }
 
 // expectedLength returns the waiting records of a group, with those that are not written yet. The
@@ -150,8 +153,9 @@ func refusals(
 			continue
 		}
 		for i := range lengths {
-			if r.reaches(lengths[i].group) {
-				lengths[i].add(1, r.size)
+			if l := &lengths[i]; r.reaches(l.group) {
+				l.add(1, r.size)
+				l.credit = l.discount(l.credit)
 			}
 		}
 	}

@@ -41,6 +41,17 @@ func (l *length) add(records, size int64) {
 	l.records, l.bytes = l.records+records, l.bytes+records*size
 }
 
+// discount removes up to credit records of average size, and returns the rest of the credit.
+func (l *length) discount(credit int64) int64 {
+	n := min(credit, l.records)
+	if n <= 0 {
+		return credit
+	}
+	l.bytes -= int64(float64(l.bytes) * float64(n) / float64(l.records))
+	l.records -= n
+	return credit - n
+}
+
 // stretch is adjacent records with the same deadline and size.
 type stretch struct {
 	share.Range

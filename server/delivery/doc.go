@@ -10,6 +10,7 @@
 // replicated state (replicatedState). The leader also has a copy that is ahead of it
 // (sharePartition), and decides in that copy. A waiting fetch is a ShareFetch that found no records
 // (WaitingFetch). A lock keeps a record for the member that acquired it (Kafka's acquisition lock).
+// A standing fetch (standing.go) waits for the consumers to which the leader pushes.
 // A piece is the batches of one read of the log. A group passes a record that its filter does not
 // want: the record is discarded without a delivery.
 //

@@ -53,7 +53,7 @@ func (e *Engine) enforce(s *sharePartition) {
 		c.readAt = now + censusRetryMs
 	}
 	if c.behind = e.review(s, now) || more; !c.behind && c.rules.Limited() && !c.rules.Rejects() {
-		excess := c.excess(e.Log.HighWatermark())
+		excess := c.excess(e.Log.HighWatermark(), s.usableCredit())
 		e.giveUpRanges(s, excess, share.Overflow)
 		c.behind = len(excess) >= share.MaxChangeRuns
 	}
@@ -97,8 +97,9 @@ func (e *Engine) review(s *sharePartition, now int64) (more bool) {
 }
 
 // excess returns the oldest waiting records, without which the queue keeps its limits. Records
-// from the high watermark on do not count yet, so a waiting fetch can acquire them first.
-func (c *census) excess(highWatermark log.Offset) (oldest []share.Range) {
+// from the high watermark on do not count yet, so a waiting fetch can acquire them first. Neither do
+// the records within the credit of a standing fetch.
+func (c *census) excess(highWatermark log.Offset, credit int64) (oldest []share.Range) {
 	left := c.waiting
 	over := func() bool { return c.rules.Exceeded(left.records, left.bytes) }
 	if !over() {
@@ -109,6 +110,7 @@ func (c *census) excess(highWatermark log.Offset) (oldest []share.Range) {
 			left.add(-count(r.Range), r.size)
 		}
 	}
+	left.discount(credit)
 	for b := range c.from(c.leader.NextAvailable(c.leader.Start(), false)) {
 		for r := range c.waitingIn(b, 0) {
 			if !over() || len(oldest) >= share.MaxChangeRuns {

@@ -115,7 +115,7 @@ func (e *Engine) isNext(s *sharePartition, h *batch.Header) bool {
 // proposal fails at once. The caller holds e.mu.
 func (e *Engine) acquireProposed(s *sharePartition, a *AcquireArgs, b share.Batch, size int) *Delivery {
 	args := e.acquireArgs(s, a)
-	limitRecords(&args, e.fetchLimit(s, int(b.Last-b.First)+1))
+	limitRecords(&args, e.fetchLimit(s, int(b.Last-b.First)+1, a.Peers))
 	t := s.leader.Take(args)
 	for from := b.First; from <= b.Last; {
 		next := t.Lock(b, from, b.Last) // one stretch of wanted or unwanted records
@@ -134,6 +134,7 @@ func (e *Engine) acquireProposed(s *sharePartition, a *AcquireArgs, b share.Batc
 		return nil
 	}
 	s.index.Handed(acquired)
+	s.spendCredit(countRecords(acquired))
 	e.setTimer(s)
 	return &Delivery{
 		Decision: Decision{proposals: []Proposal{p}},

@@ -24,6 +24,5 @@ func (e *Engine) releaseAbandoned(s *sharePartition, member string) {
 		return
 	}
 	delete(s.inherited, member)
-	e.proposeAll(s, func() share.Change { return s.leader.ReleaseMember(member, s.policy) })
-	e.wakeNextFetch(s)
+	e.releaseMember(s, member)
 }

@@ -51,6 +51,7 @@ type sharePartition struct {
 	// progress wake a fetch: one that woke itself would spin while proposals are refused.
 	awaitsCensus bool
 	idleUntil    int64 // until then a member counts as idle, in ms since 1970: see queueing.Grace
+	credit       int64 // of the standing fetch
 	knowsTTLs    bool  // Engine.ttls covers the records for which ttlsAhead was set
 	searched     bool  // a count has looked for records with a time to live
 

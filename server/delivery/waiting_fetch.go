@@ -13,6 +13,7 @@ import (
 // uses no goroutine and no timer.
 type WaitingFetch struct {
 	c         chan struct{}
+	waker     Waker // in place of c, for a standing fetch
 	minBytes  int64
 	missing   atomic.Int64 // minBytes less the bytes that were written meanwhile
 	offer     offer
@@ -40,6 +41,9 @@ func (f *WaitingFetch) Wake() { f.wake() }
 
 // wake returns true if it sent a value, and false if C still held one.
 func (f *WaitingFetch) wake() bool {
+	if f.waker != nil {
+		return f.waker.Wake()
+	}
 	select {
 	case f.c <- struct{}{}:
 		return true

@@ -17,8 +17,9 @@ type waitingFetches struct {
 	total     atomic.Int32 // of all groups: while nobody waits, a commit takes no lock
 	mu        sync.Mutex   // guards the fields below; appends wait for it, so it is held only briefly
 	groups    map[string]*waitingGroup
-	handOffs  []handOff       // whose batches are not written yet, in the order of offsets
-	term      raft.Leadership // of the handOffs
+	standing  map[*WaitingFetch]string // with their groups; they are in groups only while they are ready
+	handOffs  []handOff                // whose batches are not written yet, in the order of offsets
+	term      raft.Leadership          // of the handOffs
 	postponed postponedWakes
 }
 
@@ -48,6 +49,10 @@ type postponedWakes struct {
 func (w *waitingFetches) add(group string, committed bool, f *WaitingFetch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.addLocked(group, committed, f)
+}
+
+func (w *waitingFetches) addLocked(group string, committed bool, f *WaitingFetch) {
 	if w.groups == nil {
 		w.groups = map[string]*waitingGroup{}
 	}
@@ -64,6 +69,10 @@ func (w *waitingFetches) add(group string, committed bool, f *WaitingFetch) {
 func (w *waitingFetches) remove(group string, f *WaitingFetch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.removeLocked(group, f)
+}
+
+func (w *waitingFetches) removeLocked(group string, f *WaitingFetch) {
 	g := w.groups[group]
 	if g == nil {
 		return
@@ -244,6 +253,11 @@ func (w *waitingFetches) wakeAll(group string) {
 			for _, f := range g.fetches {
 				f.wake()
 			}
+		}
+	}
+	for f, id := range w.standing {
+		if group == "" || id == group {
+			f.wake()
 		}
 	}
 }

@@ -30,12 +30,7 @@ type request struct {
 // Fields implements peer.Message.
 func (r *request) Fields(f *peer.Fields) {
 	f.Version(1)
-	f.Str(&r.caller.Principal.Type)
-	f.Str(&r.caller.Principal.Name)
-	f.Str(&r.caller.Host)
-	f.Str(&r.caller.Listener)
-	f.Str(&r.caller.ClientID)
-	(*wire.Fields)(f).Bits(&r.caller.Token, &r.caller.Routed) // earlier releases ignore Routed, and check the ACLs
+	r.caller.Fields((*wire.Fields)(f))
 	peer.Int(f, &r.key)
 	peer.Int(f, &r.version)
 	peer.Int(f, &r.timeout)

@@ -54,13 +54,19 @@ type Local interface {
 
 // Gateway answers the requests of front ends. Safe for concurrent use.
 type Gateway struct {
-	config Config
-	apis   map[kmsg.Key]facts.API
+	config  Config
+	apis    map[kmsg.Key]facts.API
+	leaders localLeaders // nil: config.Local lacks the method
 }
+
+type localLeaders = extension.LocalLeaders[access.Caller]
+
+var _ localLeaders = (*handler.Dispatcher)(nil)
 
 // New returns a Gateway, and lets the other brokers send requests to this one.
 func New(c Config) *Gateway {
 	g := &Gateway{config: c, apis: handler.Facts()}
+	g.leaders, _ = c.Local.(localLeaders)
 	peer.Handle(c.Peers, requestsService, g.serve)
 	return g
 }
@@ -107,6 +113,14 @@ var _ extension.NearClient = (*Client)(nil)
 
 // Node returns the id of the broker in this process.
 func (c *Client) Node() int32 { return int32(c.gateway.config.Node) }
+
+// Leaders describes a topic by the metadata of the broker in this process.
+func (c *Client) Leaders(topic string) (_ extension.Leaders, ok bool) {
+	if c.gateway.leaders == nil {
+		return extension.Leaders{}, false
+	}
+	return c.gateway.leaders.Leaders(c.caller, topic)
+}
 
 // Broker returns the broker with this id.
 func (c *Client) Broker(id int) *Broker { return &Broker{client: c, node: raft.NodeID(id)} }

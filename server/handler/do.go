@@ -23,7 +23,7 @@ import (
 //   - protocol.ErrMalformed: the request exceeds a limit of the protocol
 //   - others: the reason for which a connection would be closed
 func (d *Dispatcher) Do(ctx context.Context, caller access.Caller, req kmsg.Request) (kmsg.Response, error) {
-	reply, err := d.answer(ctx, caller, req.Key(), req.GetVersion(), req.AppendTo(nil))
+	reply, err := d.answer(ctx, caller, localRequest(req))
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (d *Dispatcher) Do(ctx context.Context, caller access.Caller, req kmsg.Requ
 // DoEncoded is Do for the encoded body of a request. It returns the encoded body of the response,
 // which is empty if there is none. body must not be changed afterwards.
 func (d *Dispatcher) DoEncoded(ctx context.Context, caller access.Caller, key, version int16, body []byte) ([]byte, error) {
-	reply, err := d.answer(ctx, caller, key, version, body)
+	reply, err := d.answer(ctx, caller, directRequest{key: key, version: version, body: body, size: len(body)})
 	if err != nil {
 		return nil, err
 	}
@@ -73,8 +73,9 @@ func (d *Dispatcher) Versions(key int16) (lowest, highest int16, ok bool) {
 	return api.min, api.max, true
 }
 
-// answer decodes a request that came over no connection, and answers it.
-func (d *Dispatcher) answer(ctx context.Context, caller access.Caller, key, version int16, body []byte) (Reply, error) {
+// answer answers a request that came over no connection.
+func (d *Dispatcher) answer(ctx context.Context, caller access.Caller, r directRequest) (Reply, error) {
+	key, version := r.key, r.version
 	api := d.find(key)
 	if api == nil {
 		return Reply{}, fmt.Errorf("%w: %s (key %d) v%d", protocol.ErrUnknownAPI, kmsg.NameForKey(key), key, version)
@@ -83,14 +84,16 @@ func (d *Dispatcher) answer(ctx context.Context, caller access.Caller, key, vers
 		return Reply{}, fmt.Errorf("%w: %s v%d", ErrUnsupportedVersion, kmsg.NameForKey(key), version)
 	}
 	c := call{api: api, Request: Request{
-		Client: Client{ID: caller.ClientID, Host: caller.Host}, Caller: caller, Waiting: ctx, Size: len(body), session: d.direct,
-		Header: protocol.RequestHeader{Key: key, Version: version, ClientID: caller.ClientID},
+		Client: Client{ID: caller.ClientID, Host: caller.Host}, Caller: caller, Waiting: ctx, Size: r.size,
+		session: d.direct, Header: protocol.RequestHeader{Key: key, Version: version, ClientID: caller.ClientID},
 	}}
 	c.work.resume()
 	c.began = c.work.since
-	var err error
-	if c.Body, err = protocol.DecodeRequest(c.Header, body); err != nil {
-		return Reply{}, err
+	if c.Body = r.value; c.Body == nil {
+		var err error
+		if c.Body, err = protocol.DecodeRequest(c.Header, r.body); err != nil {
+			return Reply{}, err
+		}
 	}
 	c.begin(d.broker)
 	reply := c.finish(ctx)

@@ -166,6 +166,8 @@ type Broker struct {
 	Bounds *bounds.Guard
 	// ShareMemory bounds the memory for records of share fetches; nil: no bound.
 	ShareMemory *delivery.Memory
+	// PushedTo names the client of a member to which this broker pushes records. It may be nil.
+	PushedTo func(group, member string) (_ Client, ok bool)
 	// Authorizer returns the present authorizer. It must return the same pointer until the rules
 	// change. If Authorizer is nil, or returns nil, everybody may do everything.
 	Authorizer func() *acl.Authorizer

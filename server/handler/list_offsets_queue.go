@@ -84,6 +84,9 @@ func (b *Broker) nameHolders(group string, runs []queueing.StateRun) {
 			continue
 		}
 		client, known := b.shareSessionCache.clientOf(shareKey{group, member})
+		if !known && b.PushedTo != nil {
+			client, known = b.PushedTo(group, member)
+		}
 		if !known {
 			visit, holds := detached()[member]
 			client, known = Client{ID: visit.Client, Host: visit.Host}, holds

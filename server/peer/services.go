@@ -54,6 +54,10 @@ const (
 	RecoveryStep = 45 // takes one step of it
 
 	Traffic = 46 // reads the counts of a broker's AMQP clients by exchange and by queue
+
+	Credit = 50 // gives a partition's leader the credit of a consumer
+	Push   = 51 // pushes records to a consumer's broker
+	Lease  = 52 // renews the lease under which a broker's consumers hold records
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -112,6 +116,10 @@ var services = [...]rules{
 	RecoveryStep: {"RecoveryStep", 10 * time.Minute, lists, fenced},
 
 	Traffic: {"Traffic", time.Second, small, liveProcess},
+
+	Credit: {"Credit", 10 * time.Second, lists, liveProcess},
+	Push:   {"Push", 30 * time.Second, whole, liveProcess},
+	Lease:  {"Lease", 2 * time.Second, small, liveProcess},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the
@@ -119,7 +127,7 @@ var services = [...]rules{
 func MayRelay(number uint8) bool {
 	switch number % enveloped {
 	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
-		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders, Traffic:
+		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders, Traffic, Credit, Push, Lease:
 		return true
 	}
 	return false

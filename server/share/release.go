@@ -38,13 +38,11 @@ func (l *Leader) Tick(now int64, policy Policy) Change {
 // MaxChangeRuns runs: the host calls until the Change is Empty.
 func (l *Leader) ReleaseMember(member string, policy Policy) Change {
 	var held []Run
-	l.index.held.AscendGreaterOrEqual(holding{member: member}, func(h holding) bool {
-		if h.member != member || len(held) == MaxChangeRuns {
-			return false
+	for r := range l.HeldBy(member) {
+		if held = append(held, r); len(held) == MaxChangeRuns {
+			break
 		}
-		held = append(held, l.At(h.first))
-		return true
-	})
+	}
 	return l.releaseAll(held, policy)
 }
 

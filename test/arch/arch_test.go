@@ -44,6 +44,7 @@ var only = []struct {
 			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
 			"server/internal/remote", "server/internal/amqpserver", "internal/rules/routing",
 			"internal/rules/nodestate", "server/internal/initial",
+			"internal/rules/acquired", "server/internal/push",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
@@ -52,7 +53,7 @@ var only = []struct {
 		[]string{
 			"cmd/balsa", "cmd/balsa/sharegroup", "internal/client/loadgen", "internal/client/schemas", "protocol/queue",
 			"server/sqs", "server/console", "internal/rules/kafkaerr", "server/internal/amqpserver",
-			"internal/rules/routing", "server/internal/remote",
+			"internal/rules/routing", "server/internal/remote", "internal/rules/acquired", "server/internal/push",
 		},
 		"the broker is no client of itself; front ends share only the type of records with package queue",
 	},
@@ -73,14 +74,14 @@ var only = []struct {
 	},
 	{
 		"balsa/server/delivery",
-		[]string{"server", "server/handler", "server/partition"},
+		[]string{"server", "server/handler", "server/partition", "server/internal/push"},
 		"share groups are reached by way of their partition (Partition.Delivery)",
 	},
 	{
 		"balsa/server/access",
 		[]string{
 			"server", "server/admin", "server/gateway", "server/handler", "server/sqs", "server/console",
-			"server/internal/amqpserver",
+			"server/internal/amqpserver", "server/internal/push",
 		},
 		"requests are allowed or refused in the front ends, not behind them",
 	},
@@ -100,6 +101,7 @@ var narrow = map[string][]string{
 		"internal/human", "internal/keylimit", "internal/priority", "internal/rules/kafkaerr",
 		"internal/rules/queueing", "internal/rules/schedule", "internal/stack", "internal/timers",
 		"internal/extension", "internal/rules/routing", "internal/tagged", "log/batch", "protocol", "server/share",
+		"internal/rules/acquired",
 	},
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {

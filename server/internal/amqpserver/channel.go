@@ -3,7 +3,6 @@ package amqpserver
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"balsa/internal/amqp"
 	"balsa/protocol/queue"
@@ -21,7 +20,6 @@ type channel struct {
 	lastQueue    string // the queue that an empty name stands for
 	prefetch     int    // of new consumers
 	tx           *transaction
-	getter       getter
 	replyAddress string // for direct replies; empty: it consumes none
 
 	// Guarded by conn.mu:
@@ -34,7 +32,9 @@ type channel struct {
 	replyTag  string               // of the consumer of direct replies
 	shared    credit               // of all consumers together
 	unacked   unacked
-	renewal   *time.Timer  // nil: it holds no locks
+	line      []inLine // see credit.go
+	getter    *getter  // of the last basic.get, or nil
+	ackTimer  ackTimer
 	lingering []settlement // see ackLinger
 }
 
@@ -231,15 +231,16 @@ func (ch *channel) release() {
 	ch.stopReplies()
 	c.mu.Lock()
 	consumers := slices.Collect(maps.Values(ch.consumers))
+	ch.closeGetter()
 	c.mu.Unlock()
 	ch.stopConsumers(consumers...)
-	ch.getter.leave()
 	ch.requeue()
 	ch.awaitSettlements(ch.server.life) // first, so that the next single active consumer keeps the order
 	ch.unregister(consumers...)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	ch.ackTimer.stop()
 	ch.awaitPublishes()
 	if ch.closing = ch.failure != nil; ch.closing {
 		c.send(ch.number, &amqp.ChannelClose{Close: *ch.failure})

@@ -16,8 +16,11 @@ import (
 )
 
 const (
-	// closeTimeout is how long a client has to answer connection.close, or to leave after close-ok.
+	// closeTimeout is how long a client has to answer connection.close.
 	closeTimeout = time.Second
+	// leaveTimeout is how long a client has to leave after close-ok, as in RabbitMQ. amqplib writes its
+	// backlog of messages behind connection.close.
+	leaveTimeout = 30 * time.Second
 	// finishTimeout bounds how long a closing connection waits for room on a full disk, and for its
 	// client to read.
 	finishTimeout = queue.DefaultPatience + 5*time.Second
@@ -32,13 +35,11 @@ type conn struct {
 	alive  context.Context // ends when the socket is closed
 	cut    context.CancelFunc
 
-	refetching chan struct{} // a semaphore for one consumer: see fetchAgain
-
 	session // does not change once opened is set
 
 	mu        sync.Mutex // guards the fields below
 	progress  sync.Cond  // memory was freed, or a goroutine has ended
-	opened    bool       // the handshake is done
+	opened    bool       // from the end of the handshake until close-ok
 	closing   bool       // the last frame was sent
 	output    output
 	channels  map[uint16]*channel
@@ -51,7 +52,7 @@ type conn struct {
 func newConn(s *Server, socket *netio.Accepted) *conn {
 	c := &conn{server: s, socket: socket, id: s.newHolder(), channels: map[uint16]*channel{}}
 	c.frames = amqp.Reader{Source: c, Limit: maxHandshakeFrame}
-	c.progress.L, c.refetching = &c.mu, make(chan struct{}, 1)
+	c.progress.L = &c.mu
 	c.alive, c.cut = context.WithCancel(s.life)
 	context.AfterFunc(c.alive, socket.Cut)
 	return c
@@ -79,7 +80,7 @@ func (c *conn) serve() {
 		c.reply(0, &amqp.ConnectionCloseOK{})
 	}
 	c.finishOutput()
-	if asked {
+	if asked && late.Stop() {
 		c.awaitEOF()
 	}
 	_ = c.socket.Conn.Close() // ends TLS in order; the socket may be cut already
@@ -88,7 +89,11 @@ func (c *conn) serve() {
 // awaitEOF lets the client close the socket first, as RabbitMQ does. Clients take an EOF right behind
 // close-ok for a lost connection, and some would reconnect.
 func (c *conn) awaitEOF() {
-	_ = c.socket.Conn.SetReadDeadline(time.Now().Add(closeTimeout)) // the read fails, too
+	c.mu.Lock()
+	c.opened = false
+	c.mu.Unlock()
+	defer context.AfterFunc(c.server.stopping, func() { time.AfterFunc(closeTimeout, c.cut) })()
+	_ = c.socket.Conn.SetReadDeadline(time.Now().Add(leaveTimeout)) // the read fails, too
 	c.discardInput()
 }
 

@@ -2,10 +2,14 @@ package amqpserver
 
 import (
 	"cmp"
-	"context"
+	"math"
+	"slices"
+	"time"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/server/cluster"
+	"balsa/server/internal/push"
 )
 
 var consumeID = amqp.IDOf(&amqp.BasicConsume{})
@@ -19,16 +23,19 @@ func (ch *channel) qos(m *amqp.BasicQos) *amqp.Error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.send(ch.number, &amqp.BasicQosOK{})
-	// Celery raises its prefetch for each task with an ETA. It asks for a global one only if the broker
-	// calls itself RabbitMQ 3, so its workers would stall.
-	if m.Global || c.product == "py-amqp" {
+	if m.Global {
 		ch.shared.limit = int(m.Count)
 	} else {
 		ch.prefetch, ch.shared.limit = int(m.Count), 0
 	}
-	for _, running := range ch.consumers {
-		running.wake()
+	// Celery raises its prefetch for each task with an ETA. It asks for a global one only if the broker
+	// calls itself RabbitMQ 3, so its running consumers would stall.
+	if !m.Global && c.product == "py-amqp" {
+		for _, running := range ch.consumers {
+			running.credit.limit = ch.prefetch
+		}
 	}
+	ch.refreshConsumers()
 	return nil
 }
 
@@ -53,24 +60,41 @@ func (ch *channel) consume(m *amqp.BasicConsume) *amqp.Error {
 		return err
 	}
 	sub := &consumer{
-		channel: ch, tag: tag, noAck: m.NoAck, credit: credit{limit: ch.prefetch},
-		entry: routing.Consumer{Queue: name, ID: s.newHolder(), Exclusive: m.Exclusive},
-		woken: make(chan struct{}, 1), ended: make(chan struct{}),
+		reader: reader{channel: ch, queue: name}, tag: tag, noAck: m.NoAck, credit: credit{limit: ch.prefetch},
+		entry: routing.Consumer{Queue: name, ID: s.newHolder(), Exclusive: m.Exclusive}, unanswered: !m.NoWait,
 	}
-	sub.running, sub.stop = context.WithCancel(c.alive)
-	if err := ch.answer(ch.register(sub), m.NoWait, ok); err != nil {
-		sub.stop()
+	if err := sub.readArguments(m.Arguments); err != nil {
+		return err
+	}
+	if err := ch.register(sub); err != nil {
 		return err
 	}
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if ch.consumers == nil {
 		ch.consumers = map[string]*consumer{}
 	}
 	ch.consumers[tag] = sub
-	sub.follow(false)
-	c.mu.Unlock()
-	go sub.run()
+	sub.follow(s.Machine.Image(), false)
+	c.awaitLeaders(sub.sessions) // so that the consumer misses no message that follows consume-ok
+	sub.answer()
 	return nil
+}
+
+// readArguments reads the arguments of basic.consume.
+func (c *consumer) readArguments(arguments amqp.Table) (err *amqp.Error) {
+	number := func(name string) int64 {
+		value, given := arguments.Get(name)
+		n, ok := amqp.Int(value)
+		if given && !ok {
+			err = failed(`invalid arg '%s' for %s: "expected integer, got %s"`,
+				name, c.queue.AsQueue(), amqp.TypeName(value))
+		}
+		return n
+	}
+	c.priority = number("x-priority")
+	c.timeout = time.Duration(min(max(number(routing.ArgConsumerTimeout), 0), math.MaxInt32)) * time.Millisecond
+	return err
 }
 
 // register adds a consumer to the topology.
@@ -107,17 +131,17 @@ func (ch *channel) unregister(consumers ...*consumer) {
 	}
 }
 
-// stopConsumers returns when some consumers deliver no more. Their messages stay unacknowledged.
+// stopConsumers returns when some consumers deliver no more, and the messages that were on their way are
+// back in the queue. Their delivered messages stay unacknowledged.
 func (ch *channel) stopConsumers(consumers ...*consumer) {
 	ch.conn.mu.Lock()
+	defer ch.conn.mu.Unlock()
+	var closed []*push.Session
 	for _, sub := range consumers {
 		delete(ch.consumers, sub.tag)
-		sub.stop()
+		closed = append(closed, sub.stop()...)
 	}
-	ch.conn.mu.Unlock()
-	for _, sub := range consumers {
-		<-sub.ended
-	}
+	ch.conn.awaitLeaders(closed)
 }
 
 // cancel handles basic.cancel. An unknown tag is no error.
@@ -135,18 +159,29 @@ func (ch *channel) cancel(tag string) {
 	}
 }
 
-// follow brings a consumer up to date with the topology. wasAway says that the cluster may have taken
+// follow brings a consumer up to date with the metadata. wasAway says that the cluster may have taken
 // this node for dead. The caller holds conn.mu.
-func (c *consumer) follow(wasAway bool) {
-	ch, topology := c.channel, c.channel.server.Machine.Image().Routing
-	if active := topology.Active(&c.entry); active != c.active {
-		c.active = active
-		c.wake()
-	}
-	if c.active || c.running.Err() != nil || topology.Has(&c.entry) {
+func (c *consumer) follow(image *cluster.Image, wasAway bool) {
+	ch := c.channel
+	if c.stopped {
 		return
 	}
-	if c.stop(); wasAway {
+	wasActive := c.active
+	if c.active = image.Routing.Active(&c.entry); c.active || image.Routing.Has(&c.entry) {
+		if err := c.open(image, c); err != nil {
+			c.stop()
+			ch.failLater(err, consumeID)
+		}
+		if !wasActive {
+			c.refresh()
+		}
+		return
+	}
+	own := c.queue.Topic()
+	queueStays := slices.ContainsFunc(c.stop(), func(s *push.Session) bool {
+		return s.Topic.Name == own && !s.Deleted()
+	})
+	if wasAway || queueStays {
 		ch.conn.failLocked(errTakenForDead, 0)
 		return
 	}

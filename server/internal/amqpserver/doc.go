@@ -1,8 +1,9 @@
 // Package amqpserver serves clients of RabbitMQ over AMQP 0-9-1. docs/adr/0036-amqp.md has the
 // reasons for its design.
 //
-// It stores nothing. Package routing has the rules for exchanges and declarations, and messages go
-// through package queue, as those of SQS and the commands do.
+// It stores nothing. Package routing has the rules for exchanges and declarations. Publishes and
+// acknowledgements go through package queue, as those of SQS and the commands do. Deliveries come from
+// package push.
 //
 // # Promises
 //
@@ -17,11 +18,11 @@
 // An idle connection has one goroutine, which reads frames. It runs publishes and acknowledgements
 // itself. A method that waits for the cluster runs on a goroutine of its channel, and the channel's
 // later methods queue behind it. So one goroutine at a time, the executor, runs a channel's methods.
-// Each consumer has a goroutine. The writer of a connection and the batchers run only while they
+// A consumer has no goroutine. The writer of a connection and the batchers run only while they
 // have work.
 //
 // # Locks
 //
 // conn.mu guards the state of a connection and of all its channels, so delivery tags have the order
-// of their frames. Server.mu and batcher.mu may be taken after it.
+// of their frames. It also guards their push.Sessions. Server.mu and batcher.mu may be taken after it.
 package amqpserver

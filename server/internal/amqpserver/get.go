@@ -2,24 +2,43 @@ package amqpserver
 
 import (
 	"cmp"
+	"context"
+	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 	"balsa/protocol/queue"
+	"balsa/server/internal/push"
 )
 
 // spinWait is how long a basic.get waits for a message, if the last one has just found the same queue
 // empty. Programs that poll in a loop expect a message within a few attempts, and here it takes a commit.
 const spinWait = 25 * time.Millisecond
 
-// getter is the state of a channel's basic.get.
+// getter asks the partitions of one queue for a message, in turns. It implements push.Consumer. conn.mu
+// guards its fields.
 type getter struct {
-	receiver
+	reader
+	next    int       // the session that is asked first
+	emptyAt time.Time // when the queue was last empty
 
-	empty   routing.Name // the queue that was empty last
-	emptyAt time.Time
+	asked    *push.Session // nil: none
+	answered chan struct{} // closed when it has answered
+	got      *gotten
+	needs    int   // bytes of output that a refused message has lacked
+	err      error // the last one of the session
+}
+
+var _ push.Consumer = (*getter)(nil)
+
+// gotten is a message that waits for its basic.get-ok.
+type gotten struct {
+	*delivery
+	content routing.Message
 }
 
 func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
@@ -36,47 +55,169 @@ func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
 		return refused
 	}
 	c.awaitOutput()
-	var messages []queue.Message
-	var err error
-	var wait time.Duration
-	if ch.getter.empty == name && time.Since(ch.getter.emptyAt) < spinWait {
-		wait = spinWait
+	got, refused := ch.getFrom(name)
+	if got == nil {
+		return ch.answer(refused, false, &amqp.BasicGetEmpty{})
 	}
-	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {
-		messages, err = ch.getter.receive(ch.server.life, c, name, 1, wait)
-		return err != nil && queue.Temporary(err)
-	})
-	if len(messages) == 0 {
-		ch.getter.empty, ch.getter.emptyAt = name, time.Now()
-		return ch.answer(queueError(name, err), false, &amqp.BasicGetEmpty{})
-	}
-	if refused = ch.sendGot(name, &messages[0], m.NoAck); refused != nil {
-		ch.getter.returnUnseen(c, messages)
-	}
-	return refused
-}
-
-func (ch *channel) sendGot(from routing.Name, m *queue.Message, noAck bool) *amqp.Error {
-	c := ch.conn
-	waiting, err := c.countWaiting(from)
-	if err != nil {
-		return err
-	}
-	content := contentOf(m, from, ch.server.state().Queue(from.Topic()).Quorum())
+	waiting, refused := c.countWaiting(name)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.writable() {
-		return amqp.Errorf(amqp.ConnectionForced, "the connection has ended")
+	c.countOutput(-len(got.content.Body))
+	if refused == nil && !c.writable() {
+		refused = amqp.Errorf(amqp.ConnectionForced, "the connection has ended")
 	}
-	if err := c.checkOutbound(len(content.Body)); err != nil {
-		return amqp.Errorf(amqp.ResourceError, "%v", err)
+	if refused != nil {
+		ch.queueSettlements(settlement{got.delivery, queue.Return})
+		return refused
 	}
-	if err := c.take(unackedBytes); err != nil {
-		return err
-	}
+	ch.server.traffic.countDelivery(got.delivery, false, m.NoAck)
 	c.sendContent(ch.number, &amqp.BasicGetOK{
-		Tag: ch.track(m, nil, noAck), Redelivered: m.Deliveries > 1,
-		Exchange: content.Exchange, Key: content.Key, Messages: waiting.ready,
-	}, &content)
+		Tag: ch.track(got.delivery, m.NoAck), Redelivered: got.lock.DeliveryCount > 1,
+		Exchange: got.content.Exchange, Key: got.content.Key, Messages: waiting.ready,
+	}, &got.content)
 	return nil
+}
+
+// getFrom returns the next message of a queue, or nil.
+func (ch *channel) getFrom(name routing.Name) (*gotten, *amqp.Error) {
+	c := ch.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ch.getter != nil && ch.getter.queue != name {
+		ch.closeGetter()
+	}
+	if ch.getter == nil {
+		ch.getter = &getter{reader: reader{channel: ch, queue: name}}
+	}
+	g, until := ch.getter, time.Now()
+	if until.Sub(g.emptyAt) < spinWait {
+		until = until.Add(spinWait)
+	}
+	for c.writable() {
+		got, refused := g.askAll()
+		if got != nil || refused != nil {
+			return got, refused
+		}
+		if g.needs == 0 && !time.Now().Before(until) {
+			break
+		}
+		for wait := true; wait && c.writable(); wait = g.needs > 0 && !c.hasOutputRoom(g.needs) {
+			c.mu.Unlock()
+			timers.Sleep(c.alive, spinWait/4)
+			c.mu.Lock()
+		}
+	}
+	g.emptyAt = time.Now()
+	return nil, nil
+}
+
+// closeGetter ends the sessions of basic.get. The caller holds conn.mu.
+func (ch *channel) closeGetter() {
+	if ch.getter != nil {
+		ch.getter.close()
+		ch.getter = nil
+	}
+}
+
+// askAll asks one partition after another until it has a message. It waits through a failover. The caller
+// holds conn.mu, which askAll unlocks meanwhile.
+func (g *getter) askAll() (got *gotten, refused *amqp.Error) {
+	conn := g.channel.conn
+	for begun := time.Now(); ; {
+		image := conn.server.Machine.Image()
+		if image.TopicsByName[g.queue.Topic()] == nil {
+			return nil, routing.NoQueue(g.queue)
+		}
+		if refused = g.open(image, g); refused != nil {
+			return nil, refused
+		}
+		var unanswered error
+		g.needs = 0
+		for range g.sessions {
+			s := g.sessions[g.next%len(g.sessions)]
+			g.next++
+			got, err := g.ask(s)
+			if got != nil || g.needs > 0 {
+				return got, nil
+			}
+			if err != nil && g.refusal(s, err) != nil {
+				return nil, g.refusal(s, err)
+			}
+			if s.Topic.Name == s.Group {
+				unanswered = cmp.Or(unanswered, err)
+			}
+		}
+		if unanswered == nil || !conn.writable() {
+			return nil, nil
+		}
+		if time.Since(begun) >= queue.DefaultPatience {
+			return nil, amqp.Errorf(amqp.InternalError, "%s does not answer: %v", g.queue.AsQueue(), unanswered)
+		}
+	}
+}
+
+// ask asks one partition. It has neither a message nor an error if the partition is empty.
+func (g *getter) ask(s *push.Session) (*gotten, error) {
+	conn, answered := g.channel.conn, make(chan struct{})
+	g.asked, g.answered, g.got, g.err = s, answered, nil, kerr.RequestTimedOut
+	if s.Deleted() {
+		g.asked = nil
+		return nil, kerr.UnknownTopicID
+	}
+	s.Refresh()
+	conn.mu.Unlock()
+	ctx, cancel := context.WithTimeout(conn.alive, attachTimeout)
+	select {
+	case <-answered:
+	case <-ctx.Done():
+	}
+	cancel()
+	conn.mu.Lock()
+	got := g.got
+	g.asked, g.got = nil, nil
+	return got, g.err
+}
+
+func (g *getter) endAsk(err error) {
+	g.asked, g.err = nil, err
+	close(g.answered)
+}
+
+// Demand implements push.Consumer.
+func (g *getter) Demand(s *push.Session) push.Demand {
+	if s != g.asked {
+		return push.Demand{Once: true}
+	}
+	return push.Demand{Messages: 1, Once: true}
+}
+
+// Deliver implements push.Consumer. The message counts as output until it is sent.
+func (g *getter) Deliver(from *push.Session, messages []push.Message) (taken int) {
+	conn := g.channel.conn
+	if from != g.asked {
+		return 0
+	}
+	if g.endAsk(nil); len(messages) == 0 {
+		return 0
+	}
+	m := &messages[0]
+	if !conn.hasOutputRoom(len(m.Value)) || conn.take(unackedBytes) != nil {
+		g.needs = len(m.Value) + 1
+		return 0
+	}
+	rules := g.currentRules()
+	g.got = &gotten{
+		&delivery{from: from, lock: m.Lock, timeout: rules.timeout, sent: time.Now()},
+		contentOf(m, g.queue, rules.quorum),
+	}
+	g.got.content.Body = slices.Clone(m.Value)
+	conn.countOutput(len(m.Value))
+	return 1
+}
+
+// Failed implements push.Consumer.
+func (g *getter) Failed(from *push.Session, err error) {
+	if from == g.asked {
+		g.endAsk(err)
+	}
 }

@@ -113,7 +113,8 @@ func (s *Server) properties() amqp.Table {
 	var capabilities amqp.Table
 	for _, name := range []string{
 		"publisher_confirms", "exchange_exchange_bindings", "basic.nack", "consumer_cancel_notify",
-		"connection.blocked", "authentication_failure_close", "per_consumer_qos", "direct_reply_to",
+		"connection.blocked", "consumer_priorities", "authentication_failure_close", "per_consumer_qos",
+		"direct_reply_to",
 	} {
 		capabilities = append(capabilities, amqp.Field{Name: name, Value: true})
 	}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"balsa/internal/amqp"
-	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 )
@@ -24,7 +23,8 @@ const (
 // Estimates of memory, in bytes.
 const (
 	channelBytes  = 1 << 10
-	consumerBytes = 24 << 10 // with its goroutines
+	consumerBytes = 1 << 10
+	sessionBytes  = 2 << 10 // here and at the leader
 	unackedBytes  = 192
 	commandBytes  = 512
 	decodedRatio  = 16 // of a method or the properties to their frame, at worst
@@ -94,8 +94,8 @@ func (c *conn) countReserved(bytes int) {
 // stallTime is how long a connection may hold memory without progress while others wait for it.
 const stallTime = 20 * time.Second
 
-// evictStalled closes connections that neither finish their messages nor read their deliveries, if
-// their user is short of that memory.
+// evictStalled closes connections that do not finish their messages, if their user is short of that
+// memory.
 func (s *Server) evictStalled() {
 	now := time.Now()
 	s.mu.Lock()
@@ -108,12 +108,9 @@ func (s *Server) evictStalled() {
 		return
 	}
 	for _, c := range s.allConns() {
-		stalls := func(since time.Time, in *bounds.Ledger) bool {
-			return !since.IsZero() && now.Sub(since) > stallTime && !in.Fits(c.user, routing.MaxMessageBytes+maxQueued)
-		}
 		c.mu.Lock()
-		if c.queued+c.sending == 0 && stalls(c.reservedSince, s.inbound) ||
-			c.counted > 0 && stalls(c.output.writingSince, s.outbound) {
+		stalls := c.queued+c.sending == 0 && !c.reservedSince.IsZero() && now.Sub(c.reservedSince) > stallTime
+		if stalls && !s.inbound.Fits(c.user, routing.MaxMessageBytes+maxQueued) {
 			c.failLocked(amqp.Errorf(amqp.ResourceError,
 				"this connection has made no progress for %v, and others need its memory", stallTime), 0)
 		}

@@ -1,8 +1,6 @@
 package amqpserver
 
 import (
-	"strconv"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/rules/queueing"
@@ -41,33 +39,10 @@ func (s *Server) store(key outboxKey, batch []outgoing) {
 	stack.Grow()
 	b := storing{server: s, key: key, later: batch}
 	defer b.unblock()
-	for size := 0; len(b.later) > 0; {
-		size = max(size, s.portion(key.topic, b.later)) // the batch grows while it is blocked
-		n := min(size, len(b.later))
-		b.sent, b.later = b.later[:n], b.later[n:]
+	for len(b.later) > 0 { // more arrive while it is blocked
+		b.sent, b.later = b.later, nil
 		b.send()
 	}
-}
-
-// maxPortions bounds the requests for one batch, so that a very short queue cannot slow its publishers
-// down to one message for each commit.
-const maxPortions = 128
-
-// portion returns how many messages of a batch are sent at once. A burst would overflow a short queue
-// although its consumers are ready. So they get time to fetch after each third of its length.
-func (s *Server) portion(topic string, batch []outgoing) int {
-	image, n := s.Machine.Image(), len(batch)
-	t := image.TopicsByName[topic]
-	if t == nil || n == 1 || !image.Routing.InUse(topic) {
-		return n
-	}
-	if most, err := strconv.Atoi(t.Configs[queueing.ConfigMaxMessages]); err == nil {
-		n = min(n, most/3)
-	}
-	if most, err := strconv.Atoi(t.Configs[queueing.ConfigMaxBytes]); err == nil {
-		n = min(n, most/3/max(len(batch[0].Body), 1))
-	}
-	return max(n, 1+len(batch)/maxPortions)
 }
 
 // send stores b.sent, and answers its publishers.

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// busyOutput is the number of unsent bytes from which consumers fetch no more.
+	// busyOutput is the number of unsent bytes from which consumers get no more credit.
 	busyOutput = 512 << 10
 	// maxOutput is the number of unsent bytes from which a client counts as one that never reads.
 	maxOutput = 4 * routing.MaxMessageBytes
@@ -30,8 +30,6 @@ type output struct {
 	broken  bool    // a write has failed
 	beat    *time.Timer
 	stalled map[*consumer]struct{} // wait until unsent is below busyOutput
-
-	writingSince time.Time // when the present write began
 }
 
 // reply sends a method.
@@ -86,7 +84,7 @@ func (c *conn) writeLoop() {
 	defer c.mu.Unlock()
 	for o.buffer != nil {
 		buffer := o.buffer
-		o.buffer, o.writingSince = nil, time.Now()
+		o.buffer = nil
 		c.mu.Unlock()
 		c.writeSocket(*buffer)
 		c.mu.Lock()
@@ -96,13 +94,13 @@ func (c *conn) writeLoop() {
 		}
 		if o.unsent < busyOutput {
 			for waiting := range o.stalled {
-				waiting.wake()
+				waiting.refresh()
 			}
-			o.stalled = nil
+			clear(o.stalled)
 		}
 		c.progress.Broadcast()
 	}
-	o.writing, o.writingSince = false, time.Time{}
+	o.writing = false
 }
 
 func (c *conn) writeSocket(b []byte) {

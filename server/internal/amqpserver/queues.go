@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"math"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/protocol/queue"
 )
 
 // queueName returns the queue that a method names.
@@ -166,4 +168,20 @@ func (ch *channel) deleteQueue(m *amqp.QueueDelete) *amqp.Error {
 		err = nil
 	}
 	return ch.answer(err, m.NoWait, ok)
+}
+
+// checkGroup refuses a fan-out queue without a group of its own name. A new group would keep the
+// queue from deleting messages.
+func (c *conn) checkGroup(name routing.Name) *amqp.Error {
+	if c.server.state().Queue(name.Topic()) != nil {
+		return nil
+	}
+	err := c.client.Queues.Reads(c.server.life, name.Topic(), name.Topic())
+	if other, ok := errors.AsType[*queue.GroupError](err); ok {
+		if len(other.Groups) == 0 {
+			return nil
+		}
+		return failed("%v", other)
+	}
+	return queueError(name, err)
 }

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/internal/amqp"
 	"balsa/internal/netio"
 	"balsa/internal/rules/bounds"
@@ -22,6 +24,7 @@ import (
 	"balsa/server/cluster"
 	"balsa/server/coordinator"
 	"balsa/server/internal/ownership"
+	"balsa/server/internal/push"
 	"balsa/server/peer"
 )
 
@@ -33,9 +36,11 @@ type Config struct {
 	Resolver  *cluster.Resolver
 	Contact   Contact
 	Alive     func(raft.NodeID) bool
+	Refuses   func(raft.NodeID) bool // see push.Config
 	HasLeader func(raft.GroupID) bool
 	Peers     *peer.Peers
 	Shares    coordinator.ShareStates
+	Push      *push.Service
 	// Control sends the broker's own requests to the controller.
 	Control routing.Send
 	// Client returns the client that acts for a caller. Connections share batches if they get the
@@ -63,6 +68,7 @@ type Contact interface {
 // Client reaches the cluster with the rights and quotas of one caller.
 type Client struct {
 	Send   routing.Send
+	Broker func(raft.NodeID) kmsg.Requestor
 	Queues *queue.Queues
 	Routed *queue.Queues // with access.Caller.Routed
 }
@@ -77,14 +83,16 @@ type Login struct {
 type Server struct {
 	Config
 
-	life    context.Context // ends all requests to the cluster
-	end     context.CancelFunc
-	serving sync.WaitGroup
-	numbers atomic.Uint64 // of connections and consumers
-	counts  counters
-	traffic traffic
-	uses    sync.Map // by topic: the time from which its use is stored again
-	notices throttle.LogLines[string]
+	life     context.Context // ends all requests to the cluster
+	end      context.CancelFunc
+	stopping context.Context // ends when Shutdown begins
+	stop     context.CancelFunc
+	serving  sync.WaitGroup
+	numbers  atomic.Uint64 // of connections and consumers
+	counts   counters
+	traffic  traffic
+	uses     sync.Map // by topic: the time from which its use is stored again
+	notices  throttle.LogLines[string]
 
 	// Messages of publishers and for consumers have a limit each. Otherwise publishers who wait for
 	// a full disk could keep the consumers from draining it.
@@ -96,7 +104,7 @@ type Server struct {
 	replies     batcher[string, *publishing] // by address
 
 	mu         sync.Mutex // guards the fields below
-	stopping   bool
+	starved    []*consumer
 	evicted    time.Time // when evictStalled last looked
 	conns      map[uint64]*conn
 	consumers  map[uint64]*conn
@@ -114,6 +122,7 @@ func New(c Config) *Server {
 		conns:    map[uint64]*conn{}, consumers: map[uint64]*conn{}, requesters: map[string]*channel{},
 	}
 	s.life, s.end = context.WithCancel(context.Background())
+	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.outboxes.flush, s.settlements.flush = s.store, (*channel).settle
 	s.operations.flush, s.replies.flush = s.decide, s.sendReplies
 	peer.Handle(c.Peers, repliesService, s.serveReplies)
@@ -127,7 +136,7 @@ func New(c Config) *Server {
 func (s *Server) Serve(socket *netio.Accepted) {
 	c := newConn(s, socket)
 	s.mu.Lock()
-	if s.stopping {
+	if s.stopping.Err() != nil {
 		s.mu.Unlock()
 		return
 	}
@@ -147,7 +156,7 @@ func (s *Server) Serve(socket *netio.Accepted) {
 // ends first, it abandons that work.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.mu.Lock()
-	s.stopping = true
+	s.stop()
 	s.mu.Unlock()
 	s.closeAll(amqp.Errorf(amqp.ConnectionForced, "broker forced connection closure with reason 'shutdown'"))
 	defer s.end()

@@ -2,7 +2,6 @@ package amqpserver
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"sync"
 	"time"
@@ -10,18 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/amqp"
+	"balsa/internal/stack"
 	"balsa/protocol/queue"
+	"balsa/server/internal/push"
 )
 
-// A channel holds its messages by short locks, which it renews. So the messages of a dead node
-// come back after lockTime, and a lock survives about ten seconds without a leader.
-const (
-	lockTime      = 15 * time.Second
-	renewAfter    = 3 * time.Second
-	renewInterval = renewAfter / 2
-)
+// settleTimeout is how long an acknowledgement waits for a leader.
+const settleTimeout = 15 * time.Second
 
-// settlement is an acknowledgement or a renewal on its way to the queue.
+// settlement is an acknowledgement on its way to the queue.
 type settlement struct {
 	*delivery
 
@@ -66,12 +62,25 @@ func settlementsOf(deliveries []*delivery, kind queue.Kind) []settlement {
 // no later message overtakes it. The caller holds conn.mu.
 func (ch *channel) finish(all []settlement) {
 	for _, s := range all {
-		ch.server.traffic.countAck(&s.receipt, s.kind)
-		if ch.unacked.remove(s.delivery); s.kind != queue.Release {
-			s.consumer.refund()
+		ch.server.traffic.countAck(s)
+		ch.unacked.remove(s.delivery)
+	}
+	refund(all, false)
+	ch.queueSettlements(all...)
+}
+
+// refund returns the credit of the requeued deliveries, or else of the others. The caller holds conn.mu.
+func refund(all []settlement, requeued bool) {
+	n := 0
+	for i, s := range all {
+		if requeued == (s.kind == queue.Release) {
+			n++
+		}
+		if last := i+1 == len(all) || all[i+1].consumer != s.consumer; last && n > 0 {
+			s.consumer.refund(n)
+			n = 0
 		}
 	}
-	ch.queueSettlements(all...)
 }
 
 func (ch *channel) recover(requeue bool) *amqp.Error {
@@ -90,136 +99,87 @@ func (ch *channel) requeue() {
 	ch.finish(settlementsOf(all, queue.Release))
 }
 
-// keepLocks makes sure that the locks of the unacknowledged messages are renewed. The caller holds
-// conn.mu.
-func (ch *channel) keepLocks() {
-	if ch.renewal == nil && ch.unacked.count > 0 {
-		ch.renewal = time.AfterFunc(renewInterval, ch.renewLocks)
-	}
-}
-
-func (ch *channel) renewLocks() {
-	c, due := ch.conn, time.Now().Add(lockTime-renewAfter)
-	var renewals []settlement
-	c.mu.Lock()
-	for _, d := range ch.unacked.list {
-		if !d.done && !d.lockedUntil.IsZero() && d.lockedUntil.Before(due) {
-			renewals = append(renewals, settlement{d, queue.Renew})
-		}
-	}
-	ch.server.settlements.add(ch, renewals...)
-	c.mu.Unlock()
-	ch.awaitSettlements(ch.server.life)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	ch.renewal = nil
-	ch.keepLocks()
-}
-
-// settleRequest has the settlements that share a request.
-type settleRequest struct {
-	deliveries []*delivery
-	deadline   time.Time // the first end of a lock
-}
-
 // settle sends a batch of the channel's settlements to their queues.
 func (ch *channel) settle(batch []settlement) {
 	type key struct {
-		member string
-		kind   queue.Kind
+		from *push.Session
+		kind queue.Kind
 	}
-	requests, ended := map[key]*settleRequest{}, 0
-	ch.conn.mu.Lock()
+	requests := map[key][]settlement{}
 	for _, s := range batch {
-		if s.kind != queue.Renew {
-			ended++
-		} else if s.done {
-			continue
-		}
-		r := requests[key{s.receipt.Member, s.kind}]
-		if r == nil {
-			r = &settleRequest{deadline: time.Now().Add(lockTime)}
-			requests[key{s.receipt.Member, s.kind}] = r
-		}
-		r.deliveries = append(r.deliveries, s.delivery)
-		if !s.lockedUntil.IsZero() && s.lockedUntil.Before(r.deadline) {
-			r.deadline = s.lockedUntil
-		}
+		requests[key{s.from, s.kind}] = append(requests[key{s.from, s.kind}], s)
 	}
-	ch.conn.mu.Unlock()
 	var sending sync.WaitGroup
-	for k, r := range requests {
-		sending.Go(func() { ch.sendSettlements(k.kind, r) })
+	for _, request := range requests {
+		if len(requests) == 1 {
+			ch.sendSettlements(request)
+		} else {
+			sending.Go(func() { ch.sendSettlements(request) })
+		}
 	}
 	sending.Wait()
-	ch.conn.free(ended * unackedBytes)
+	ch.conn.free(len(batch) * unackedBytes)
 }
 
-func (ch *channel) sendSettlements(kind queue.Kind, r *settleRequest) {
-	ctx, cancel := context.WithDeadline(ch.server.life, r.deadline)
+// sendSettlements sends settlements of one session and one kind.
+func (ch *channel) sendSettlements(all []settlement) {
+	stack.Grow()
+	ctx, cancel := context.WithTimeout(ch.server.life, settleTimeout)
 	defer cancel()
-	receipts := make([]queue.Receipt, len(r.deliveries))
-	for i, d := range r.deliveries {
-		receipts[i] = d.receipt
+	from, kind := all[0].from, all[0].kind
+	receipts := make([]queue.Receipt, len(all))
+	for i, s := range all {
+		receipts[i] = from.Receipt(s.lock)
 	}
-	var lock time.Duration
-	if kind == queue.Renew {
-		lock = lockTime
-	}
-	until := time.Now().Add(lock)
-	errs := ch.conn.client.Queues.Settle(ctx, kind, lock, receipts...)
+	errs := ch.conn.client.Queues.Settle(ctx, kind, 0, receipts...)
 	if kind == queue.Accept {
 		ch.server.counts.acknowledged.Add(int64(len(receipts) - len(errs)))
 	}
-	harmless := ch.harmlessRefusals(ctx, kind, receipts, errs)
+	failed := ch.failureOf(ctx, kind, errs)
+
 	ch.conn.mu.Lock()
 	defer ch.conn.mu.Unlock()
-	for _, d := range r.deliveries {
-		if d.lockedUntil = until; errs[d.receipt] != nil {
-			d.lockedUntil = time.Time{}
-			if !harmless[d.receipt] {
-				ch.settleFailed(d.receipt, errs[d.receipt])
-			}
-		}
-		if kind == queue.Release {
-			d.consumer.refund()
+	for i, s := range all {
+		if len(errs) > 0 && errs[receipts[i]] != nil {
+			from.Abandon(s.lock)
+		} else {
+			from.Settled(s.lock)
 		}
 	}
+	if failed != nil {
+		ch.lose(from, failed)
+	}
+	refund(all, true)
 }
 
-// harmlessRefusals returns the refused receipts that the client need not hear of. ErrNotHeld may mean
-// a lost lock, but also a purged message or a repeated request, so it asks which messages are done.
-func (ch *channel) harmlessRefusals(
-	ctx context.Context, kind queue.Kind, receipts []queue.Receipt, errs map[queue.Receipt]error,
-) map[queue.Receipt]bool {
-	if len(errs) == 0 || kind == queue.Accept { // a queue accepts purged and repeated ones
-		return nil
-	}
-	inspectors := map[[2]string]*queue.Inspector{} // by topic and group
+// failureOf returns an error of some settlements that the client must hear of, or nil. A message that is
+// no longer held needs no requeue. It needs no reject either if it is done: it was purged, or the request
+// was repeated. A queue accepts such messages without an error.
+func (ch *channel) failureOf(ctx context.Context, kind queue.Kind, errs map[queue.Receipt]error) error {
+	var inspector *queue.Inspector
 	isDone := func(r queue.Receipt) bool {
-		key := [2]string{r.Topic, r.Group}
-		if inspectors[key] == nil {
-			in, err := ch.conn.client.Queues.Inspect(ctx, r.Topic, queue.Search{Group: r.Group})
-			if err != nil {
+		var err error
+		if inspector == nil {
+			if inspector, err = ch.conn.client.Queues.Inspect(ctx, r.Topic, queue.Search{Group: r.Group}); err != nil {
 				return false
 			}
-			inspectors[key] = in
 		}
-		_, open, err := inspectors[key].Match(ctx, &kgo.Record{Partition: r.Partition, Offset: r.Offset})
+		_, open, err := inspector.Match(ctx, &kgo.Record{Partition: r.Partition, Offset: r.Offset})
 		return err == nil && !open
 	}
-	harmless := map[queue.Receipt]bool{}
-	for _, r := range receipts {
-		harmless[r] = errors.Is(errs[r], queue.ErrNotHeld) && (kind == queue.Release || isDone(r))
+	for r, err := range errs {
+		if !errors.Is(err, queue.ErrNotHeld) || kind == queue.Accept || kind == queue.Reject && !isDone(r) {
+			return err
+		}
 	}
-	return harmless
+	return nil
 }
 
-// settleFailed closes the connection because a message may be delivered again, unless its queue was
-// deleted. AMQP has no other way to tell a client that. The caller holds conn.mu.
-func (ch *channel) settleFailed(r queue.Receipt, err error) {
-	if t := ch.server.Machine.Image().TopicsByName[r.Topic]; t != nil && binary.BigEndian.Uint32(t.ID[:]) == r.TopicID {
+// lose closes the connection because messages may be delivered again, unless their queue was deleted.
+// AMQP has no other way to tell a client that. The caller holds conn.mu.
+func (ch *channel) lose(from *push.Session, reason error) {
+	if !from.Deleted() {
 		ch.conn.failLocked(amqp.Errorf(amqp.ConnectionForced,
-			"unacknowledged messages of queue %s will be delivered again: %v", t.Name, err), 0)
+			"unacknowledged messages of queue %s will be delivered again: %v", from.Topic.Name, reason), 0)
 	}
 }

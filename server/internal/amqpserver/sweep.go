@@ -14,6 +14,8 @@ const (
 	// deadAfter is how long a node must be unreachable before it loses its consumers and exclusive
 	// queues.
 	deadAfter = 5 * time.Second
+	// strandedAfter is how long an exclusive queue may be without a leader.
+	strandedAfter = 15 * time.Second
 )
 
 // sweeper finds the consumers and temporary queues that must go. Each node looks after its own, whose
@@ -23,6 +25,7 @@ type sweeper struct {
 	own       routing.Process
 	holds     func(routing.Holder) bool // says whether a holder of this process exists
 	alive     func(raft.NodeID) bool
+	refuses   func(raft.NodeID) bool
 	hasLeader func(raft.GroupID) bool
 
 	silent     stopwatch[routing.Process]
@@ -62,7 +65,7 @@ func (s *Server) sweep(w *sweeper) {
 	})
 }
 
-// stranded returns this node's exclusive queues whose only replica has not led for lockTime, as after
+// stranded returns this node's exclusive queues whose only replica has not led for strandedAfter, as after
 // a disk error. Their clients get a new queue when they reconnect.
 func (w *sweeper) stranded(image *cluster.Image, now time.Time) (queues []*routing.Queue) {
 	w.leaderless.beginSweep()
@@ -71,7 +74,7 @@ func (w *sweeper) stranded(image *cluster.Image, now time.Time) (queues []*routi
 			continue
 		}
 		id := image.TopicsByName[q.Name.Topic()].ID // a declaration comes and goes with its topic
-		if !w.hasLeader(raft.GroupID{Topic: id}) && w.leaderless.elapsed(id, now) >= lockTime {
+		if !w.hasLeader(raft.GroupID{Topic: id}) && w.leaderless.elapsed(id, now) >= strandedAfter {
 			queues = append(queues, q)
 		}
 	}
@@ -87,16 +90,15 @@ func hasEnded(image *cluster.Image, p routing.Process) bool {
 func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops []routing.Operation) {
 	w.silent.beginSweep()
 	w.unused.beginSweep()
-	gone := func(h routing.Holder, ordered bool) bool {
+	gone := func(h routing.Holder, urgent bool) bool {
 		switch ended := hasEnded(image, h.Process); {
 		case h.Process == w.own:
 			return !w.holds(h)
 		case !controls || !ended && w.alive(raft.NodeID(h.Process.Node)):
 			return false
-		case ordered: // its messages must be back before the next consumer begins
-			return w.silent.elapsed(h.Process, now) >= lockTime
 		default:
-			return w.silent.elapsed(h.Process, now) >= deadAfter || ended
+			refused := urgent && w.refuses(raft.NodeID(h.Process.Node))
+			return w.silent.elapsed(h.Process, now) >= deadAfter || ended || refused
 		}
 	}
 	t := image.Routing
@@ -107,7 +109,8 @@ func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops [
 		}
 	}
 	for c := range t.Consumers() {
-		if gone(c.ID, false) && (!t.Queue(c.Queue.Topic()).SingleActive() || gone(c.ID, true)) {
+		// The successor of a single active consumer waits, so a refused connection is proof enough.
+		if gone(c.ID, true) && (gone(c.ID, false) || t.Queue(c.Queue.Topic()).SingleActive()) {
 			ops = append(ops, routing.Operation{Verb: routing.Delete, Entry: c})
 		}
 	}

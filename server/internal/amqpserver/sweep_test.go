@@ -19,6 +19,7 @@ func TestSweep(t *testing.T) {
 	}
 	own, closed := holderAt(1, 1, 1), holderAt(1, 1, 2)
 	remote, restarted, silent := holderAt(2, 1, 1), holderAt(2, 9, 1), holderAt(3, 1, 1)
+	killed := holderAt(0, 1, 1)
 	single := amqp.Table{}.With(routing.ArgSingleActive, true)
 	expiring := amqp.Table{}.With(routing.ArgExpires, int32(8000))
 	for name, c := range map[string]struct {
@@ -33,7 +34,9 @@ func TestSweep(t *testing.T) {
 		"a restarted node":              {exclusive: restarted},
 		"a silent node":                 {consumer: silent, want: deadAfter},
 		"a silent node, for a follower": {consumer: silent, follower: true, want: never},
-		"a single active consumer":      {consumer: restarted, arguments: single, want: lockTime},
+		"a single active consumer":      {consumer: silent, arguments: single, want: deadAfter},
+		"one on a killed node":          {consumer: killed, arguments: single},
+		"another on a killed node":      {consumer: killed, want: deadAfter},
 		"an unused queue":               {arguments: expiring, want: 11 * time.Second},
 		"a consumed queue":              {consumer: remote, arguments: expiring, want: never},
 	} {
@@ -46,9 +49,10 @@ func TestSweep(t *testing.T) {
 			image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Consumer{ID: c.consumer}})
 		}
 		w := sweeper{
-			own:   own.Process,
-			holds: func(h routing.Holder) bool { return h == own },
-			alive: func(node raft.NodeID) bool { return node != 3 },
+			own:     own.Process,
+			holds:   func(h routing.Holder) bool { return h == own },
+			alive:   func(node raft.NodeID) bool { return node != 3 && node != 0 },
+			refuses: func(node raft.NodeID) bool { return node == 0 },
 		}
 		var got time.Duration
 		for got < never && len(w.due(image, !c.follower, time.Unix(0, int64(got)))) == 0 {
@@ -70,7 +74,7 @@ func TestExclusiveQueueWithoutLeaderIsStranded(t *testing.T) {
 		want  int
 	}{{false, 0}, {true, 0}, {false, 0}, {false, 1}} {
 		leads = step.leads
-		if got := w.stranded(image, time.Unix(0, int64(i)*int64(lockTime))); len(got) != step.want {
+		if got := w.stranded(image, time.Unix(0, int64(i)*int64(strandedAfter))); len(got) != step.want {
 			t.Errorf("sweep %d finds %d queues, want %d", i, len(got), step.want)
 		}
 	}

@@ -90,7 +90,7 @@ func (t *traffic) countPublish(p *publishing) {
 }
 
 // countDelivery counts a message that goes to a consumer, or else answers basic.get.
-func (t *traffic) countDelivery(m *queue.Message, toConsumer, noAck bool) {
+func (t *traffic) countDelivery(d *delivery, toConsumer, noAck bool) {
 	var n tally
 	switch {
 	case toConsumer && noAck:
@@ -102,17 +102,22 @@ func (t *traffic) countDelivery(m *queue.Message, toConsumer, noAck bool) {
 	default:
 		n[got] = 1
 	}
-	if m.Deliveries > 1 {
+	if d.lock.DeliveryCount > 1 {
 		n[redelivered] = 1
 	}
-	t.queues.add(queueKey{m.Receipt.Topic, m.Receipt.TopicID}, time.Now(), n)
+	t.queues.add(d.queueKey(), d.sent, n)
 }
 
 // countAck counts a client's answer to a delivery, if it is basic.ack.
-func (t *traffic) countAck(r *queue.Receipt, kind queue.Kind) {
-	if kind == queue.Accept {
-		t.queues.add(queueKey{r.Topic, r.TopicID}, time.Now(), tally{acknowledged: 1})
+func (t *traffic) countAck(s settlement) {
+	if s.kind == queue.Accept {
+		t.queues.add(s.queueKey(), time.Now(), tally{acknowledged: 1})
 	}
+}
+
+func (d *delivery) queueKey() queueKey {
+	r := d.from.Receipt(d.lock)
+	return queueKey{r.Topic, r.TopicID}
 }
 
 // QueueCounts counts what clients of AMQP have taken from a queue.

@@ -5,18 +5,20 @@ import (
 	"slices"
 	"time"
 
-	"balsa/protocol/queue"
+	"balsa/server/internal/push"
 )
 
 // delivery is a message that a channel has delivered. conn.mu guards its fields that change.
 type delivery struct {
 	tag      uint64
-	receipt  queue.Receipt
+	from     *push.Session
+	lock     push.Lock
 	consumer *consumer // whose prefetch it uses; nil: none
+	sent     time.Time
+	timeout  time.Duration // for its acknowledgement; 0: none
 
-	lockedUntil   time.Time // zero: the message is gone, so there is no lock to renew
-	inTransaction bool      // it is acknowledged, but not committed
-	lingers       bool      // see mayLinger
+	inTransaction bool // it is acknowledged, but not committed
+	lingers       bool // see mayLinger
 	done          bool
 }
 

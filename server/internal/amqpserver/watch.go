@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	// followPause lets changes of the topology gather, because each pass visits all connections.
+	// followPause lets changes of the metadata gather, because each pass visits all consumers. After a long
+	// pass, the pause is followRest times as long as the pass.
 	followPause = 20 * time.Millisecond
+	followRest  = 20
 	// contactInterval is how often the node checks its contact with the cluster.
 	contactInterval = 500 * time.Millisecond
 	// awayMemory is how long after an absence the node may still learn that it was swept.
@@ -24,7 +26,7 @@ var errTakenForDead = amqp.Errorf(amqp.ConnectionForced,
 
 // Run does the work in the background until ctx ends. It rests until the cluster has a topology.
 func (s *Server) Run(ctx context.Context) {
-	if _, ok := s.nextTopology(ctx, routing.Topology{}); !ok {
+	if !s.awaitTopology(ctx) {
 		return
 	}
 	var running sync.WaitGroup
@@ -32,39 +34,46 @@ func (s *Server) Run(ctx context.Context) {
 	p := presence{checked: time.Now()}
 	running.Go(func() { timers.Every(ctx, contactInterval, func() { s.checkContact(ctx, &p) }) })
 	running.Go(func() {
-		sweeper := sweeper{alive: s.Alive, own: s.Process, holds: s.holds, hasLeader: s.HasLeader}
+		sweeper := sweeper{alive: s.Alive, refuses: s.Refuses, own: s.Process, holds: s.holds, hasLeader: s.HasLeader}
 		timers.Every(ctx, sweepInterval, func() { s.sweep(&sweeper) })
 	})
-	for seen, ok := (routing.Topology{}), true; ok && timers.Sleep(ctx, followPause); {
-		seen, ok = s.nextTopology(ctx, seen)
-		wasAway := p.wasAway(time.Now())
+	for ctx.Err() == nil {
+		_, changed := s.Machine.Watch()
+		begun := time.Now()
+		wasAway := p.wasAway(begun)
 		for _, c := range s.allConns() {
 			c.follow(wasAway)
+		}
+		timers.Sleep(ctx, max(followPause, followRest*time.Since(begun)))
+		select {
+		case <-changed:
+		case <-ctx.Done():
 		}
 	}
 }
 
-// nextTopology waits for a topology that differs from seen. ok is false if ctx ends first.
-func (s *Server) nextTopology(ctx context.Context, seen routing.Topology) (_ routing.Topology, ok bool) {
+// awaitTopology returns false if ctx ends before the cluster has a topology.
+func (s *Server) awaitTopology(ctx context.Context) bool {
 	for {
 		image, changed := s.Machine.Watch()
-		if image.Routing != seen {
-			return image.Routing, true
+		if image.Routing != (routing.Topology{}) {
+			return true
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return seen, false
+			return false
 		}
 	}
 }
 
-// follow brings a connection up to date with the topology.
+// follow brings a connection up to date with the metadata.
 func (c *conn) follow(wasAway bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	image := c.server.Machine.Image() // under the lock, so that it has the connection's latest changes
 	for topic := range c.exclusive {
-		if q := c.server.Machine.Image().Routing.Queue(topic); q == nil || q.Exclusive != c.id {
+		if q := image.Routing.Queue(topic); q == nil || q.Exclusive != c.id {
 			if delete(c.exclusive, topic); wasAway {
 				c.failLocked(errTakenForDead, 0)
 			}
@@ -72,7 +81,7 @@ func (c *conn) follow(wasAway bool) {
 	}
 	for _, ch := range c.channels {
 		for _, sub := range ch.consumers {
-			sub.follow(wasAway)
+			sub.follow(image, wasAway)
 		}
 	}
 }

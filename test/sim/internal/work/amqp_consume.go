@@ -10,7 +10,7 @@ import (
 	"balsa/test/sim/internal/plan"
 )
 
-// longHold is longer than the lock that a node takes for a delivery.
+// longHold is longer than a lease lasts without a renewal.
 const longHold = 17 * time.Second
 
 // consumer is a channel that gets messages. An acknowledgement has no answer, so only a later
@@ -157,7 +157,7 @@ func (c *consumer) process() {
 	}
 }
 
-// hold is a session that keeps two messages for longer than a lock lasts.
+// hold is a session that keeps two messages for longer than longHold.
 func (w *amqpWork) hold(conn *amqpConn) {
 	c := w.newConsumer(conn)
 	c.call(&amqp.BasicQos{Count: 2}, &amqp.BasicConsume{Queue: w.jobs})

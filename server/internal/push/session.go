@@ -1,0 +1,210 @@
+package push
+
+import (
+	"context"
+	"encoding/binary"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/queue"
+	"balsa/raft"
+	"balsa/server/cluster"
+	"balsa/server/delivery"
+)
+
+// Consumer gets the records of a Session. Its methods are called with SessionConfig.Mutex held, and must
+// not block.
+type Consumer interface {
+	// Demand says how many messages the consumer takes now.
+	Demand(*Session) Demand
+	// Deliver returns how many of the first messages the consumer has taken. It holds these until it
+	// calls Settled or Abandon. After a refusal its Demand must be 0 until it can take more. The answer
+	// to a Demand with Once may have no message. The bytes of the messages are valid only during the call.
+	Deliver(*Session, []Message) (taken int)
+	// Lost names held messages that may be delivered again.
+	Lost(*Session, []Lock)
+	// Failed reports an error of the leader. The session keeps trying until it is closed.
+	Failed(*Session, error)
+}
+
+// Demand is the credit of a consumer.
+type Demand struct {
+	Messages int
+	// Once asks only for the messages that are available now, whatever other consumers wait. Otherwise the
+	// credit stands.
+	Once bool
+}
+
+// Lock names one delivery of a record.
+type Lock = delivery.Lock
+
+// Message is a record that was acquired for a session.
+type Message struct {
+	*kgo.Record
+	Lock Lock
+}
+
+// SessionConfig describes a Session.
+type SessionConfig struct {
+	Topic     *cluster.Topic
+	Partition int32
+	Group     string
+	Profile
+	Consumer Consumer
+	// Mutex guards the session. The caller of each of its methods holds it, unless their comment says
+	// otherwise.
+	Mutex sync.Locker
+	// Queues and Broker reach the cluster as Profile.Caller.
+	Queues *queue.Queues
+	Broker func(raft.NodeID) kmsg.Requestor
+}
+
+// Session connects a consumer to the leader of one partition, and follows it through failovers.
+type Session struct {
+	SessionConfig
+	service *Service
+	member  string
+	place   atomic.Pointer[place] // nil: it is not attached
+	kicked  chan struct{}         // capacity 1: ends a pause of run
+
+	// Guarded by Mutex:
+	epoch     uint64
+	detached  bool          // it must attach again
+	attached  chan struct{} // closed when it has; nil: nobody waits for that
+	running   bool          // a goroutine calls the leader
+	lazy      bool          // a timer will call Refresh
+	taken     int64         // messages in this epoch
+	granted   grant
+	asking    bool // a Demand with Once has no answer yet
+	held      map[Lock]struct{}
+	seen      []Lock
+	closing   bool
+	closeBy   time.Time // when it ends without the leader's consent; zero: it holds messages
+	ended     bool
+	interrupt context.CancelFunc // of a poll; nil: there is none
+}
+
+// place is where a session is attached.
+type place struct {
+	node         raft.NodeID
+	lease, epoch uint64
+}
+
+// Open returns a session, which attaches in the background. The caller holds c.Mutex.
+func (s *Service) Open(c SessionConfig) *Session {
+	session := &Session{
+		SessionConfig: c, service: s, member: s.process.member(s.numbers.Add(1)), kicked: make(chan struct{}, 1),
+	}
+	s.mu.Lock()
+	s.sessions[session.member] = session
+	s.mu.Unlock()
+	notify(s.needed)
+	session.detach()
+	return session
+}
+
+// lazyTime is how long credit gathers while the leader has enough. A receipt usually takes it along.
+const lazyTime = 2 * time.Millisecond
+
+// Refresh tells the leader that the consumer's Demand may have grown.
+func (s *Session) Refresh() {
+	d, unused := s.demand(), int(s.granted.limit-s.taken)
+	switch {
+	case d.Messages == 0 || d.Once && s.asking || !d.Once && d.Messages <= unused:
+	case d.Once || 2*unused <= d.Messages:
+		s.start()
+	case !s.lazy:
+		s.lazy = true
+		time.AfterFunc(lazyTime, func() {
+			s.Mutex.Lock()
+			defer s.Mutex.Unlock()
+			if s.lazy = false; s.demand().Messages > int(s.granted.limit-s.taken) {
+				s.start()
+			}
+		})
+	}
+}
+
+func (s *Session) demand() Demand {
+	if s.closing {
+		return Demand{}
+	}
+	return s.Consumer.Demand(s)
+}
+
+// Close ends the deliveries. The session lasts until its consumer holds no more messages.
+func (s *Session) Close() {
+	if s.closing {
+		return
+	}
+	if s.closing = true; s.interrupt != nil {
+		s.interrupt()
+	}
+	s.detach()
+}
+
+// Attached returns a channel that is closed when the leader knows the session's present state, or the
+// session has ended. After Close, the messages that were on their way are then back in the queue.
+func (s *Session) Attached() <-chan struct{} {
+	if s.attached == nil {
+		s.attached = make(chan struct{})
+	}
+	attached := s.attached
+	if s.ended || !s.detached && s.place.Load() != nil {
+		s.signalAttached()
+	}
+	return attached
+}
+
+func (s *Session) signalAttached() {
+	if s.attached != nil {
+		close(s.attached)
+		s.attached = nil
+	}
+}
+
+// Receipt returns the receipt of a held message. It needs no lock.
+func (s *Session) Receipt(l Lock) queue.Receipt {
+	return queue.Receipt{
+		Topic: s.Topic.Name, TopicID: binary.BigEndian.Uint32(s.Topic.ID[:]), Partition: s.Partition,
+		Offset: int64(l.Offset), Delivery: l.DeliveryCount, Group: s.Group, Member: s.member,
+	}
+}
+
+// Settled notes that the acknowledgement of a message is committed.
+func (s *Session) Settled(l Lock) {
+	if delete(s.held, l); s.closing && len(s.held) == 0 {
+		s.detach()
+	}
+}
+
+// Abandon has the leader release a message whose acknowledgement has failed.
+func (s *Session) Abandon(l Lock) {
+	delete(s.held, l)
+	s.seen = append(s.seen, l)
+	s.detach()
+}
+
+// Deleted says whether the session's topic was deleted. It needs no lock.
+func (s *Session) Deleted() bool { return s.service.Image().Topics[s.Topic.ID] == nil }
+
+// detach makes the session attach again.
+func (s *Session) detach() {
+	s.detached = true
+	s.start()
+}
+
+func (s *Session) start() {
+	switch {
+	case s.ended:
+	case s.running:
+		notify(s.kicked)
+	default:
+		s.running = true
+		go s.run()
+	}
+}
