@@ -60,6 +60,8 @@ type RoutingHealth struct {
 	Blocked  int      `json:"blocked,omitempty"`   // connections to this broker that wait for disk space
 	Dormant  []string `json:"dormant,omitempty"`   // routes whose owner lacks a right
 	DeadEnds []string `json:"dead_ends,omitempty"` // dead-letter and alternate exchanges that lead to no queue
+	Ignored  []string `json:"ignored,omitempty"`   // arguments that change deliveries in RabbitMQ, and not here
+	Harmless []string `json:"harmless,omitempty"`  // the names of ignored arguments that only tune RabbitMQ
 	More     int      `json:"more,omitempty"`      // problems that the lists leave out
 }
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"balsa/internal/rules/routing"
@@ -43,10 +44,45 @@ func (s *Server) routingHealth() *protocol.RoutingHealth {
 			add(&h.DeadEnds, entry, l, deadEnd(image, entry, l.To))
 		}
 	}
-	if h.Blocked+len(h.Dormant)+len(h.DeadEnds) == 0 {
+	h.Ignored, h.Harmless = ignoredArguments(image.Routing)
+	if h.Blocked+len(h.Dormant)+len(h.DeadEnds)+len(h.Ignored)+len(h.Harmless) == 0 {
 		return nil
 	}
 	return h
+}
+
+// ignoredArguments names each argument and key of a policy that has no effect here, once.
+func ignoredArguments(t routing.Topology) (missed, harmless []string) {
+	first, count := map[string]string{}, map[string]int{}
+	for entry := range t.All() {
+		ignored := routing.IgnoredIn(entry)
+		for _, name := range ignored.Harmless {
+			if !slices.Contains(harmless, name) {
+				harmless = append(harmless, name)
+			}
+		}
+		for _, name := range ignored.Missed {
+			if count[name]++; count[name] > 1 || len(first) == maxRoutingProblems {
+				continue
+			}
+			switch e := entry.(type) {
+			case *routing.Queue:
+				first[name] = e.Name.AsQueue()
+			case *routing.Exchange:
+				first[name] = e.Name.AsExchange()
+			case *routing.Policy:
+				first[name] = e.String()
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(first)) {
+		text := name + " of " + first[name]
+		if count[name] > 1 {
+			text += fmt.Sprintf(" and of %d more", count[name]-1)
+		}
+		missed = append(missed, text)
+	}
+	return missed, harmless
 }
 
 // droppedAt names the messages that a broken link does not pass on.

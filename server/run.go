@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/client/rabbitmq"
 	"balsa/internal/timers"
 	"balsa/server/cluster"
 )
@@ -32,6 +33,9 @@ type stages struct {
 	ready      chan struct{} // closed when the broker serves clients
 	refusing   atomic.Bool   // see refuseWhileStarting
 	stopping   atomic.Bool   // Run hands the leaderships over
+
+	definitions      *rabbitmq.Plan // nil without config.AMQPDefinitions
+	triedDefinitions chan struct{}  // closed when the first attempt to load them has ended
 }
 
 // Run serves clients until ctx ends. Then it hands leaderships over, answers the requests that it
@@ -59,6 +63,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.tracer.Run(background, s.Version) })
 	wg.Go(func() { s.createAdmin(background) })
 	wg.Go(func() { s.createInitial(background) })
+	wg.Go(func() { s.loadDefinitions(background) })
 	wg.Go(func() { s.runSchedules(background) })
 	wg.Go(func() { s.runHistory(background) })
 	wg.Go(func() { s.frontEnds.push.Run(background) })
@@ -150,6 +155,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	if err := s.initialMistake(); err != nil {
 		return err
 	}
+	s.awaitDefinitions(starting)
 	s.warnUnguarded()
 	stopRefusing()
 	s.serveClients()

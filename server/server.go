@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -22,6 +23,7 @@ import (
 	"balsa/server/internal/archiver"
 	"balsa/server/internal/health"
 	"balsa/server/internal/history"
+	"balsa/server/internal/initial"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
 	"balsa/server/internal/remote"
@@ -101,6 +103,10 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	definitions, err := initial.ReadDefinitions(c.AMQPDefinitions)
+	if err != nil {
+		return nil, fmt.Errorf("amqp-definitions: %w", err)
+	}
 	tracer, err := newTracer(&c, logger)
 	if err != nil {
 		return nil, err
@@ -124,6 +130,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	s.frontEnds.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
 	s.frontEnds.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
 	s.stage.joined, s.frontEnds.failed = make(chan struct{}), make(chan error, 1)
+	s.stage.definitions, s.stage.triedDefinitions = definitions, make(chan struct{})
 	s.machine.Observe(s.guard.logins)
 	s.scheduler = s.newScheduler()
 	if err := s.open(); err != nil {

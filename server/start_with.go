@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"sync"
+	"time"
 
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -39,11 +41,44 @@ func (s *Server) createInitial(ctx context.Context) {
 	for _, t := range s.stage.initial.Topics {
 		wanted.Topics = append(wanted.Topics, initial.Topic(t))
 	}
+	s.stage.mistake = initial.Create(ctx, &wanted, s.initialConfig())
+}
+
+func (s *Server) initialConfig() initial.Config {
 	client := s.Client(s.self())
-	s.stage.mistake = initial.Create(ctx, &wanted, initial.Config{
+	return initial.Config{
 		Image: s.Image, Resolver: s.resolver, WaitRegistered: s.controller.WaitRegistered,
 		Client: client, Queues: queue.New(client), FS: s.platform.FS, DataDir: s.config.DataDir, Logger: s.logger,
-	})
+	}
+}
+
+// definitionsWait bounds how long config.AMQPDefinitions keep clients out.
+const definitionsWait = time.Minute
+
+// loadDefinitions imports config.AMQPDefinitions. The queues of StartWith come first, because an import
+// can bind them, but they cannot be created over a declared queue.
+func (s *Server) loadDefinitions(ctx context.Context) {
+	tried := sync.OnceFunc(func() { close(s.stage.triedDefinitions) })
+	defer tried()
+	if s.stage.definitions == nil {
+		return
+	}
+	select {
+	case <-s.stage.joined:
+		await(ctx, s.stage.hasInitial)
+		initial.LoadDefinitions(ctx, s.stage.definitions, s.initialConfig(), tried)
+	case <-ctx.Done():
+	}
+}
+
+// awaitDefinitions keeps clients out, who would find no exchange, or declare a queue without its policy.
+func (s *Server) awaitDefinitions(ctx context.Context) {
+	select {
+	case <-s.stage.triedDefinitions:
+	case <-time.After(definitionsWait):
+		s.logger.Warn("letting clients in while the AMQP definitions are still being loaded")
+	case <-ctx.Done():
+	}
 }
 
 // initialMistake returns the mistake that createInitial has found in the configuration, or nil.

@@ -247,6 +247,15 @@ func (l *commandLine) ask(ctx context.Context, parent string) []string {
 			}
 		}
 		return exchanges
+	case "policy":
+		topology, _ := routing.Describe(ctx, client.Request)
+		var policies []string
+		for p := range topology.Policies() {
+			if p.Name.VHost == cmp.Or(l.given["vhost"], routing.DefaultVHost) {
+				policies = append(policies, p.Name.Name)
+			}
+		}
+		return policies
 	case "schedule":
 		schedules, _ := queue.New(client).Schedules(ctx, l.given["queue"])
 		var names []string

@@ -67,12 +67,13 @@ func mergeInitial(fromFile map[string]daemon.GivenValue, environ []string, cfg c
 // checkInitialRights refuses settings with which a server may not create what it should.
 func checkInitialRights(cfg config.Config, initial *initialConfig) error {
 	several := len(cfg.Peers) > 1 || cfg.Join != ""
+	queues := len(initial.Queues) > 0 || cfg.AMQPDefinitions != ""
 	switch {
-	case len(initial.lines) == 0 || !cfg.Authorize || cfg.Secure:
+	case len(initial.lines) == 0 && cfg.AMQPDefinitions == "" || !cfg.Authorize || cfg.Secure:
 	case len(cfg.SuperUsers) == 0:
 		return cli.Usagef("set super-users, such as User:admin",
 			"configuration: topics and queues are created by the first super user, and there is none")
-	case several && len(initial.Queues) > 0 && cfg.PeerTLSMode() != config.PeerTLSRequired:
+	case several && queues && cfg.PeerTLSMode() != config.PeerTLSRequired:
 		return cli.Usagef("set peer-tls: required, or create the queues with `balsa queue create`",
 			"configuration: queues: with authorize, nodes create queues together only if they prove who they are")
 	}

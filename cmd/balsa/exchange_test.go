@@ -95,6 +95,22 @@ func TestImportRabbitMQ(t *testing.T) {
 	golden(t, "import", varying.ReplaceAllString(s.text.String(), "…"))
 }
 
+func TestPolicies(t *testing.T) {
+	t.Parallel()
+	s := &transcript{kafka: newBalsa(t)}
+	s.run(`{"queues":[{"name":"q","arguments":{"x-queue-mode":"lazy","x-consumer-timeout":90000,"mine":1}}]}`,
+		"import", "rabbitmq", "-")
+	s.commands("policy list", `policy set p ^q {"max-length":5} --dry-run`, "policy list",
+		`policy set p ^q {"max-lenght":5}`, `policy set p ( {"max-length":5}`, "policy set p q 5",
+		`policy set p ^q {"consumer-timeout":60000,"federation-upstream":"far"} --apply-to queues --priority 2`,
+		`policy set cap . {"max-length":5} --operator`, "policy list", "queue describe q")
+	stdout, stderr, code := s.balsa("", "doctor") // the exit code depends on the machine's disk
+	expect(t, stdout, stderr, code, code, "ignored without harm: x-queue-mode\n",
+		"federation-upstream of policy 'p' in vhost '/' has an effect in RabbitMQ, and none here")
+	s.commands("policy delete p", "policy delete p", "policy delete cap --if-exists", "policy list -o json")
+	golden(t, "policies", varying.ReplaceAllString(s.text.String(), "…"))
+}
+
 func TestDoctorFindsDeadEnds(t *testing.T) {
 	t.Parallel()
 	k := newBalsa(t)

@@ -33,6 +33,7 @@ type rootCmd struct {
 	Queue        queuecmd.Cmd         `cmd:"" help:"Send, receive and acknowledge messages; create and watch queues, redrive their dead letters."`
 	Schedule     queuecmd.ScheduleCmd `cmd:"" help:"Send messages to queues at the times of cron lines."`
 	Exchange     exchangecmd.Cmd      `cmd:"" help:"Create and bind the exchanges that route messages of AMQP."`
+	Policy       exchangecmd.Policy   `cmd:"" help:"Give arguments to all queues and exchanges of AMQP that match a pattern."`
 	Import       exchangecmd.Import   `cmd:"" help:"Take over the definitions of another broker."`
 	Group        groupCmd             `cmd:"" help:"List, describe, reset and delete consumer groups."`
 	Cluster      clusterCmd           `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`

@@ -139,8 +139,8 @@ const (
 	WantSQSPort = 10020 // DescribeClusterRequest
 	// Activity is a queueing.ActivityRequest, and in the response a queueing.ActivityResponse.
 	Activity = 10040 // DescribeClusterRequest, DescribeClusterResponse
-	// Topology reads the AMQP topology. It has no value in a request, and routing.Entries in the
-	// response.
+	// Topology reads the AMQP topology. The response has routing.Entries, with policies only if the
+	// request has a value.
 	Topology = 10050 // DescribeClusterRequest, DescribeClusterResponse
 	// Traffic reads the counts of AMQP's exchanges. It has no value in a request, and routing.Traffic in
 	// the response.

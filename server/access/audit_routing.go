@@ -30,6 +30,8 @@ func routingSubjects(ops routing.Operations) (subjects []string, administrative 
 		case *routing.Binding:
 			subject = fmt.Sprintf("binding of '%s' with key '%s' to %s", e.Destination, e.Key, e.Source.AsExchange())
 			administrative = true
+		case *routing.Policy:
+			subject, administrative = e.String(), true
 		case *routing.Consumer:
 			subject = "consumer of " + e.Queue.AsQueue()
 		}

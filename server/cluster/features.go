@@ -54,6 +54,9 @@ const PauseLevel = 4
 // time to live of single messages, limits of length and numeric priorities.
 const RoutingLevel = 5
 
+// policyLevel is the level of queue.version at which all brokers know routing.Policy.
+const policyLevel = 6
+
 // Feature is a feature with the levels that this release supports. New clusters begin with the
 // Default level.
 type Feature struct {
@@ -130,7 +133,9 @@ func queueLevel(records []Record) (level int16) {
 	for _, r := range records {
 		switch r := r.(type) {
 		case routingChanged:
-			level = max(level, RoutingLevel)
+			if level = max(level, RoutingLevel); r.change.HasPolicies() {
+				level = max(level, policyLevel)
+			}
 		case TopicCreated:
 			for name := range r.Topic.Configs {
 				need(topicConfigs, name)

@@ -3,12 +3,15 @@ package cluster
 import (
 	"cmp"
 	"maps"
+	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/internal/tagged"
 	"balsa/internal/wire"
@@ -50,7 +53,15 @@ func (r *Resolver) Routing(img *Image) routing.State {
 		}
 		return routing.StreamTopic
 	}
-	return routing.State{Topology: img.Routing, Version: img.Version, Kind: kind, Config: config}
+	denied := func(prefix string) (names []string) {
+		for b := range img.ACLs.All() {
+			if !b.Allow && strings.HasPrefix(b.Name, prefix) {
+				names = append(names, b.Name)
+			}
+		}
+		return names
+	}
+	return routing.State{Topology: img.Routing, Version: img.Version, Kind: kind, Config: config, Denied: denied}
 }
 
 // alterRouting answers the routing.Operations of a request. The handler has checked their rights.
@@ -62,12 +73,15 @@ func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequ
 	c := creation{img: img, loads: d.countLoads(img), left: MaxPartitionsPerRequest}
 	results := make(routing.Results, len(ops))
 	var all []Record
+	var matching time.Duration
 	for i, op := range ops {
 		if old != nil {
 			results[i] = amqp.Errorf(amqp.NotImplemented, "%s", old.failure().message)
 			continue
 		}
-		plan, refused := d.resolver.Routing(c.img).Decide(op)
+		state := d.resolver.Routing(c.img)
+		state.Matching = &matching
+		plan, refused := state.Decide(op)
 		if results[i] = refused; refused != nil {
 			continue
 		}
@@ -100,9 +114,11 @@ func (d *Decider) carryOut(c *creation, op routing.Operation, plan routing.Plan)
 			return nil, f
 		}
 		if q, ok := change.Entry.(*routing.Queue); ok && !change.Removed {
-			if records, f = d.configureQueue(c, q); f != nil {
+			more, f := d.configureQueue(c, q)
+			if f != nil {
 				return nil, f
 			}
+			records = append(records, more...)
 		}
 	}
 	return append(records, routingRecords(plan.Changes)...), nil
@@ -115,6 +131,9 @@ func (d *Decider) configureQueue(c *creation, q *routing.Queue) (records []Recor
 	var oldTopic, oldGroup map[string]string
 	if before := c.img.Routing.Queue(name); before != nil {
 		oldTopic, oldGroup = before.Configs()
+		if before.Quorum() && len(before.Policy) > 0 && before.Applied.IsZero() && !q.Applied.IsZero() {
+			oldTopic[queueing.ConfigOverflow] = "unknown" // release 0.4 preferred the argument to the policy
+		}
 		records, f = d.reconfigure(c.img, resourceKey{kmsg.ConfigResourceTypeTopic, name}, oldTopic, topic)
 	} else {
 		records, f = d.createQueue(c, q, topic)

@@ -24,7 +24,11 @@ func randomOperation(r *rand.Rand) routing.Operation {
 		&routing.Queue{Name: name(), AutoDelete: r.IntN(2) == 0, Policy: policy},
 		&routing.Binding{Source: name(), Destination: name().Name, ToExchange: r.IntN(2) == 0},
 		&routing.Consumer{Queue: name(), ID: routing.Holder{Number: r.Uint64N(2)}},
-	}[r.IntN(4)]}
+		&routing.Policy{
+			Name: name(), Operator: r.IntN(3) == 0, Pattern: name().Name, ApplyTo: "all", Priority: r.Int64N(2),
+			Definition: amqp.Table{}.With([]string{"message-ttl", "max-length"}[r.IntN(2)], r.Int32N(3)),
+		},
+	}[r.IntN(5)]}
 }
 
 // Any batch of operations must leave whole queues, no entry without its ends, and a snapshot that opens.
@@ -57,6 +61,9 @@ func TestRoutingStaysConsistent(t *testing.T) {
 			}
 			if q, ok := entry.(*routing.Queue); ok {
 				queues++
+				if anew, _ := state.WithPolicies(q); fmt.Sprint(anew) != fmt.Sprint(q) {
+					t.Fatalf("%+v has not followed its policies: want %+v", q, anew)
+				}
 				got := fmt.Sprint(img.TopicsByName[q.Name.Topic()].Configs, img.GroupConfigs[q.Name.Topic()])
 				if want := fmt.Sprint(q.Configs()); got != want {
 					t.Fatalf("%+v has the configs %s, want %s", q, got, want)
@@ -71,7 +78,7 @@ func TestRoutingStaysConsistent(t *testing.T) {
 			t.Fatalf("the snapshot differs: %v", err)
 		}
 	}
-	if len(seen) != 4 || img.Feature(FeatureQueue) != RoutingLevel {
+	if len(seen) != 5 || img.Feature(FeatureQueue) != policyLevel {
 		t.Errorf("saw %v, with queue.version %d", seen, img.Feature(FeatureQueue))
 	}
 }

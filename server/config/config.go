@@ -16,12 +16,14 @@ import (
 //
 // The koanf tag repeats the yaml name, for programs that fill a Config with package koanf.
 type Config struct {
-	NodeID           int32  `yaml:"node-id" koanf:"node-id" kafka:"node.id"`
-	DataDir          string `yaml:"data-dir" koanf:"data-dir" kafka:"log.dirs"`
-	Listen           string `yaml:"listen" koanf:"listen"`                                    // listeners: host:port for Kafka clients
-	Advertise        string `yaml:"advertise" koanf:"advertise" kafka:"advertised.listeners"` // empty: Listen
-	SQSListen        string `yaml:"sqs-listen" koanf:"sqs-listen"`                            // host:port for clients of Amazon SQS; empty: they are not served
-	AMQPListen       string `yaml:"amqp-listen" koanf:"amqp-listen"`                          // likewise for AMQP
+	NodeID     int32  `yaml:"node-id" koanf:"node-id" kafka:"node.id"`
+	DataDir    string `yaml:"data-dir" koanf:"data-dir" kafka:"log.dirs"`
+	Listen     string `yaml:"listen" koanf:"listen"`                                    // listeners: host:port for Kafka clients
+	Advertise  string `yaml:"advertise" koanf:"advertise" kafka:"advertised.listeners"` // empty: Listen
+	SQSListen  string `yaml:"sqs-listen" koanf:"sqs-listen"`                            // host:port for clients of Amazon SQS; empty: they are not served
+	AMQPListen string `yaml:"amqp-listen" koanf:"amqp-listen"`                          // likewise for AMQP
+	// AMQPDefinitions is a file that RabbitMQ has exported. The node imports it at each start.
+	AMQPDefinitions  string `yaml:"amqp-definitions" koanf:"amqp-definitions" help:"File to import at each start, like RabbitMQ's load_definitions."`
 	SQSDiskEncrypted bool   `yaml:"sqs-disk-encrypted" koanf:"sqs-disk-encrypted" help:"Says that you have encrypted the disk, so that SQS queues may have SqsManagedSseEnabled. balsa itself encrypts nothing on disk."`
 	// ConsoleReadOnly makes this node's web console refuse every change. Clients are not affected.
 	ConsoleReadOnly bool `yaml:"console-read-only" koanf:"console-read-only" help:"The console refuses all changes."`

@@ -19,6 +19,8 @@ type settingsPage struct {
 
 	Setup queue.Setup
 	Group queue.GroupSetup
+
+	routing *operator.QueueRouting // may be nil
 }
 
 func (v *visit) readSettings() (page *settingsPage, err error) {
@@ -29,8 +31,8 @@ func (v *visit) readSettings() (page *settingsPage, err error) {
 	if page.Setup, err = v.cluster.Queues.Setup(v.r.Context(), page.Queue.Queue); err != nil {
 		return nil, err
 	}
-	routing, err := v.ops.QueueRouting(v.r.Context(), page.Queue.Queue)
-	routing.Amend(&page.Setup)
+	page.routing, err = v.ops.QueueRouting(v.r.Context(), page.Queue.Queue)
+	page.routing.Amend(&page.Setup)
 	for _, g := range page.Setup.Groups {
 		if g.Name == page.Queue.Group {
 			page.Group = g
@@ -42,6 +44,7 @@ func (v *visit) readSettings() (page *settingsPage, err error) {
 func (v *visit) queueSettings() error {
 	page, err := v.readSettings()
 	if err == nil {
+		page.routing.AmendVisibility(&page.Setup) // not in the form, which changes that of other clients
 		v.show(http.StatusOK, "settings", "queues", "Settings of "+page.Queue.Queue, page)
 	}
 	return err

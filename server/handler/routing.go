@@ -74,7 +74,13 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 		return
 	}
 	var entries routing.Entries
+	withPolicies := len(protocol.BytesTag(tags, tagged.Topology)) > 0
 	for e := range b.Metadata.Image().Routing.All() {
+		if _, isPolicy := e.(*routing.Policy); isPolicy && !withPolicies {
+			continue
+		} else if !withPolicies {
+			e = routing.WithoutApplied(e)
+		}
 		if routing.Visible(e, r.Rights) {
 			entries = append(entries, e)
 		}

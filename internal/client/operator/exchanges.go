@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"balsa/internal/amqp"
+	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/routing"
 	"balsa/internal/wire"
@@ -61,6 +63,28 @@ type Declaration struct {
 	Flags     []string   `json:"flags"` // durable, auto-delete, internal, exclusive
 	Arguments amqp.Table `json:"arguments"`
 	Policy    amqp.Table `json:"policy"`
+	// These name the policies from which Policy comes. Both are empty if an import has fixed it.
+	PolicyName         string          `json:"policy_name,omitempty"`
+	OperatorPolicyName string          `json:"operator_policy_name,omitempty"`
+	Ignored            routing.Ignored `json:"ignored,omitzero"`
+}
+
+// Notes returns the lines that explain the arguments to people.
+func (d Declaration) Notes() (lines []string) {
+	if d.PolicyName != "" {
+		lines = append(lines, "follows the policy "+d.PolicyName)
+	}
+	if d.OperatorPolicyName != "" {
+		lines = append(lines, "follows the operator policy "+d.OperatorPolicyName)
+	}
+	if names := d.Ignored.Missed; len(names) > 0 {
+		lines = append(lines, "ignored, unlike in RabbitMQ: "+strings.Join(names, ", "))
+	}
+	if names := d.Ignored.Harmless; len(names) > 0 {
+		lines = append(lines, "ignored without harm, as balsa stores and places queues its own way: "+
+			strings.Join(names, ", "))
+	}
+	return lines
 }
 
 // Exchange describes an exchange. Its JSON is the output of `balsa exchange describe`.
@@ -106,7 +130,7 @@ func (t Topology) DescribeExchange(n routing.Name) *Exchange {
 	}
 	set := flags(map[string]bool{"durable": e.Durable, "auto-delete": e.AutoDelete, "internal": e.Internal})
 	return &Exchange{
-		Declaration: Declaration{n.VHost, n.Name, set, e.Arguments, e.Policy},
+		Declaration: Declaration{n.VHost, n.Name, set, e.Arguments, e.Policy, e.Applied.Policy, "", t.Ignored(e)},
 		Type:        e.Type, ACLTopic: n.Topic(), Bindings: t.describeBindings(slices.Collect(t.BindingsFrom(n))),
 	}
 }
@@ -152,9 +176,11 @@ type QueueRouting struct {
 	*Declaration // nil: another front end has created the queue
 
 	// DeadLetters names the dead-letter exchange for people; empty: there is none.
-	DeadLetters string     `json:"-"`
-	Bindings    []Binding  `json:"bindings"`
-	Consumers   []Consumer `json:"consumers"`
+	DeadLetters string `json:"-"`
+	// ConsumerTimeoutMs is how long a consumer may hold a message; 0: while its channel lives.
+	ConsumerTimeoutMs int64      `json:"consumer_timeout_ms"`
+	Bindings          []Binding  `json:"bindings"`
+	Consumers         []Consumer `json:"consumers"`
 }
 
 // Consumer describes a consumer of AMQP.
@@ -187,7 +213,11 @@ func (t Topology) describeQueue(topic string) *QueueRouting {
 	q := t.Queue(topic)
 	if q != nil {
 		set := flags(map[string]bool{"durable": q.Durable, "auto-delete": q.AutoDelete, "exclusive": q.IsExclusive()})
-		r.Declaration = &Declaration{q.Name.VHost, q.Name.Name, set, q.Arguments, q.Policy}
+		r.Declaration = &Declaration{
+			q.Name.VHost, q.Name.Name, set, q.Arguments, q.Policy,
+			q.Applied.Policy, q.Applied.OperatorPolicy, t.Ignored(q),
+		}
+		r.ConsumerTimeoutMs = q.ConsumerTimeout().Milliseconds()
 	} else if len(r.Bindings)+len(r.Consumers) == 0 {
 		return nil
 	}
@@ -202,19 +232,44 @@ func (t Topology) describeQueue(topic string) *QueueRouting {
 	return r
 }
 
-// Amend shows the dead-letter exchange in the settings of the queue's own group, which would
-// otherwise say that it has no dead letters. r may be nil.
-func (r *QueueRouting) Amend(setup *queue.Setup) {
-	if r == nil || r.DeadLetters == "" {
-		return
-	}
+// ownSetting returns a setting of the queue's own group, or nil.
+func ownSetting(setup *queue.Setup, name string) *queue.Setting {
 	for _, g := range setup.Groups {
 		for i, s := range g.Settings {
-			if g.Name == setup.Name && s.Name == "dead-letters" && s.Value == "none" { // a topic comes first
-				g.Settings[i] = queue.Setting{Name: s.Name, Value: r.DeadLetters}
+			if g.Name == setup.Name && s.Name == name {
+				return &g.Settings[i]
 			}
 		}
 	}
+	return nil
+}
+
+// Amend shows the dead-letter exchange in the settings of the queue's own group, which would
+// otherwise say that it has no dead letters. r may be nil.
+func (r *QueueRouting) Amend(setup *queue.Setup) {
+	s := ownSetting(setup, "dead-letters")
+	if r != nil && r.DeadLetters != "" && s != nil && s.Value == "none" { // a topic comes first
+		*s = queue.Setting{Name: s.Name, Value: r.DeadLetters}
+	}
+}
+
+// AmendVisibility tells people how long a consumer of AMQP holds a message, for which the visibility
+// does not count. r may be nil.
+func (r *QueueRouting) AmendVisibility(setup *queue.Setup) {
+	s := ownSetting(setup, "visibility")
+	if r == nil || s == nil || r.Declaration == nil && len(r.Consumers) == 0 {
+		return
+	}
+	held := "unlimited"
+	if r.ConsumerTimeoutMs > 0 {
+		held = human.Words(time.Duration(r.ConsumerTimeoutMs) * time.Millisecond)
+	}
+	if r.Declaration == nil {
+		s.Help += "; for AMQP " + held
+		return
+	}
+	s.Help = "Consumer timeout of AMQP; other clients get " + s.Value
+	s.Value, s.Default = held, s.Default && r.ConsumerTimeoutMs == 0
 }
 
 // Arguments writes a table as `balsa exchange` takes it: NAME=VALUE, with each value in JSON.

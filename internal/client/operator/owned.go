@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,13 +66,23 @@ func (c *Cluster) Adopt(ctx context.Context, queues *queue.Queues, t owned.Thing
 		}
 		return queues.SetSchedule(ctx, s)
 	case owned.Link:
-		results, err := c.AlterTopology(ctx, routing.Operation{Verb: routing.Adopt, Entry: t.Entry})
-		if err == nil && results[0] != nil {
-			return results[0]
+		return c.alterEntry(ctx, routing.Adopt, t.Entry)
+	case owned.Policy:
+		topology, err := routing.Describe(ctx, c.Client.Request)
+		if p := topology.Policy(routing.Name{VHost: t.Group, Name: t.Name}, false); p != nil {
+			return c.alterEntry(ctx, routing.Declare, p)
 		}
-		return err
+		return cmp.Or(err, fmt.Errorf("%s was deleted", t))
 	}
 	return errors.New("this needs a later release of balsa")
+}
+
+func (c *Cluster) alterEntry(ctx context.Context, verb routing.Verb, entry routing.Entry) error {
+	results, err := c.AlterTopology(ctx, routing.Operation{Verb: verb, Entry: entry})
+	if err == nil && results[0] != nil {
+		return results[0]
+	}
+	return err
 }
 
 // dormantBindings returns why bindings route nothing, by their encoded form.

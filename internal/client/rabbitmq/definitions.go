@@ -12,6 +12,9 @@ import (
 	"maps"
 	"slices"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"balsa/internal/amqp"
 	"balsa/internal/human"
 )
@@ -21,6 +24,7 @@ const MaxBytes = 32 << 20
 
 // definitions is an export. In that of a single virtual host, no element has a VHost.
 type definitions struct {
+	Version       string `json:"rabbit_version"`      // handwritten files often lack it
 	OriginalVHost string `json:"original_vhost_name"` // of such an export, since RabbitMQ 4
 	Metadata      vhostMetadata
 
@@ -54,11 +58,14 @@ type vhost struct {
 type declaration struct {
 	named
 
-	Type              string
-	Durable, Internal bool
-	AutoDelete        bool `json:"auto_delete"`
-	Arguments         Arguments
+	Type                string
+	Durable             *bool // nil: true
+	Internal, Exclusive bool
+	AutoDelete          bool `json:"auto_delete"`
+	Arguments           Arguments
 }
+
+func (d *declaration) durable() bool { return d.Durable == nil || *d.Durable }
 
 type binding struct {
 	VHost, Source, Destination string
@@ -77,7 +84,7 @@ type parameter struct {
 type permission struct{ VHost, User string }
 
 func readDefinitions(input io.Reader) (d definitions, _ error) {
-	text, err := io.ReadAll(io.LimitReader(input, MaxBytes+1))
+	text, err := io.ReadAll(io.LimitReader(transform.NewReader(input, unicode.BOMOverride(transform.Nop)), MaxBytes+1))
 	if err != nil {
 		return d, err
 	}
@@ -92,8 +99,9 @@ func readDefinitions(input io.Reader) (d definitions, _ error) {
 	switch {
 	case mistyped && mismatch.Field != "":
 		return d, fmt.Errorf("%s must not be a JSON %s", mismatch.Field, mismatch.Value)
-	case mistyped || err == nil && d.Exchanges == nil && d.Queues == nil && d.Bindings == nil:
-		return d, errors.New("they have no list of exchanges, queues or bindings: " +
+	case mistyped || err == nil && d.Exchanges == nil && d.Queues == nil && d.Bindings == nil && d.Policies == nil &&
+		d.VHosts == nil && d.Users == nil && d.Parameters == nil:
+		return d, errors.New("they have no list of exchanges, queues, bindings or policies: " +
 			"make the file with `rabbitmqctl export_definitions FILE`")
 	}
 	return d, err

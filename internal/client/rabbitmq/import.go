@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/client/operator"
+	"balsa/internal/human"
 	"balsa/internal/rules/routing"
 	"balsa/internal/wire"
 	"balsa/protocol/queue"
@@ -22,10 +23,13 @@ type Result struct {
 	Queues    int64 `json:"queues"`
 	Bindings  int64 `json:"bindings"`
 	New       int64 `json:"new"`
+	Policies  int64 `json:"policies"` // that were stored
 
 	LeftOut []string `json:"left_out"` // because they have no counterpart
 	Notes   []string `json:"notes"`
 	Failed  []string `json:"failed"`
+	// MayPass is one of Failed whose cause may pass, or empty.
+	MayPass string `json:"-"`
 }
 
 // batchSize is the number of operations in a request. Each may create a topic, within one timeout.
@@ -38,28 +42,88 @@ func (p *Plan) Import(ctx context.Context, c *operator.Cluster, queues *queue.Qu
 	if err != nil {
 		return nil, err
 	}
-	r := &Result{DryRun: dryRun, LeftOut: p.leftOut, Notes: p.notes, Failed: []string{}}
+	r := &Result{DryRun: dryRun, LeftOut: slices.Clone(p.leftOut), Notes: slices.Clone(p.notes), Failed: []string{}}
+	decide := func(ctx context.Context, ops routing.Operations) (routing.Results, error) {
+		return send(ctx, c, queues, ops)
+	}
+	if dryRun {
+		decide = simulation(before)
+	}
+	if err := p.carryOut(ctx, before, decide, r); err != nil {
+		return nil, fmt.Errorf("the import is incomplete, and can be repeated: %w", err)
+	}
+	return r, nil
+}
+
+// decider has a cluster, or its simulation, decide operations.
+type decider func(context.Context, routing.Operations) (routing.Results, error)
+
+func (p *Plan) carryOut(ctx context.Context, before routing.State, decide decider, r *Result) error {
+	refused, err := p.storePolicies(ctx, decide, r)
+	if err != nil {
+		return err
+	}
 	var ops routing.Operations
-	for _, e := range p.entries {
-		one := routing.Operations{{Verb: routing.SetPolicy, Entry: e}}
-		if err := wire.Decode(wire.Append(nil, &one), new(routing.Operations)); err != nil {
-			r.fail(e, err.Error()) // it would fail its whole request
+	for _, e := range p.withBothEnds(before, r) {
+		// An entry keeps the arguments of a policy that the cluster has refused for itself.
+		fixed, reason := (&routing.State{Topology: refused}).WithPolicies(e)
+		one := routing.Operations{{Verb: routing.SetPolicy, Entry: routing.WithoutApplied(fixed)}}
+		if reason != nil {
+			r.fail(e, reason)
+		} else if err := wire.Decode(wire.Append(nil, &one), new(routing.Operations)); err != nil {
+			r.fail(e, amqp.Errorf(amqp.SyntaxError, "%v", err)) // it would fail its whole request
 		} else {
 			ops = append(ops, one...)
 		}
 	}
-	if dryRun {
-		r.count(before, ops, simulate(before, ops))
-		return r, nil
-	}
 	for batch := range slices.Chunk(ops, batchSize) {
-		results, err := send(ctx, c, queues, batch)
+		results, err := decide(ctx, batch)
 		if err != nil {
-			return nil, fmt.Errorf("the import is incomplete, and can be repeated: %w", err)
+			return err
 		}
 		r.count(before, batch, results)
 	}
-	return r, nil
+	return nil
+}
+
+// withBothEnds returns the entries without the bindings whose end neither the file nor the cluster has.
+// RabbitMQ exports no exclusive queue, and rabbitmqctl no internal exchange, but their bindings.
+func (p *Plan) withBothEnds(before routing.State, r *Result) (kept []routing.Entry) {
+	queues, exchanges := map[routing.Name]bool{}, map[routing.Name]bool{}
+	lacksExchange := func(n routing.Name) bool {
+		if !p.exported || exchanges[n] || before.Exchange(n) != nil {
+			return false
+		}
+		text := n.AsExchange() + " with its bindings: the file lacks it, as rabbitmqctl omits internal exchanges; " +
+			"export with the management UI"
+		if !slices.Contains(r.LeftOut, text) {
+			r.LeftOut = append(r.LeftOut, text)
+		}
+		return true
+	}
+	var loose []routing.Name
+	for _, entry := range p.entries {
+		switch e := entry.(type) {
+		case *routing.Queue:
+			queues[e.Name] = true
+		case *routing.Exchange:
+			exchanges[e.Name] = true
+		case *routing.Binding:
+			if !e.ToExchange && !queues[e.Target()] && before.Reach(e.Target(), routing.Holder{}) != nil {
+				loose = append(loose, e.Target())
+				continue
+			}
+			if lacksExchange(e.Source) || e.ToExchange && lacksExchange(e.Target()) {
+				continue
+			}
+		}
+		kept = append(kept, entry)
+	}
+	if len(loose) > 0 {
+		r.LeftOut = append(r.LeftOut, fmt.Sprintf("%s of queues that the file lacks, such as %s: RabbitMQ exports "+
+			"no exclusive queues", human.Plural(int64(len(loose)), "binding"), loose[0].AsQueue()))
+	}
+	return kept
 }
 
 func readState(ctx context.Context, c *operator.Cluster, queues *queue.Queues) (s routing.State, err error) {
@@ -84,8 +148,8 @@ func readState(ctx context.Context, c *operator.Cluster, queues *queue.Queues) (
 	return s, err
 }
 
-// simulate decides operations by the controller's rules.
-func simulate(before routing.State, ops routing.Operations) (results routing.Results) {
+// simulation decides operations by the controller's rules.
+func simulation(before routing.State) decider {
 	s := before
 	s.Kind = func(topic string) routing.TopicKind {
 		if s.Queue(topic) != nil {
@@ -93,14 +157,18 @@ func simulate(before routing.State, ops routing.Operations) (results routing.Res
 		}
 		return before.Kind(topic)
 	}
-	for _, op := range ops {
-		plan, refused := s.Decide(op)
-		for _, change := range plan.Changes {
-			s.Topology = s.Apply(change)
+	return func(_ context.Context, ops routing.Operations) (results routing.Results, _ error) {
+		for _, op := range ops {
+			plan, refused := s.Decide(op)
+			if results = append(results, refused); refused != nil {
+				continue
+			}
+			for _, change := range plan.Changes {
+				s.Topology = s.Apply(change)
+			}
 		}
-		results = append(results, refused)
+		return results, nil
 	}
-	return results
 }
 
 // send has the cluster decide operations, and subscribes the group of each queue.
@@ -130,7 +198,7 @@ func send(
 func (r *Result) count(before routing.State, ops routing.Operations, results routing.Results) {
 	for i, op := range ops {
 		if results[i] != nil {
-			r.fail(op.Entry, results[i].Text)
+			r.fail(op.Entry, results[i])
 			continue
 		}
 		existed := before.Has(op.Entry)
@@ -149,13 +217,15 @@ func (r *Result) count(before routing.State, ops routing.Operations, results rou
 	}
 }
 
-func (r *Result) fail(entry routing.Entry, reason string) {
-	var subject string
+func (r *Result) fail(entry routing.Entry, err *amqp.Error) {
+	subject, reason := "", err.Text
 	switch e := entry.(type) {
 	case *routing.Exchange:
 		subject = e.Name.AsExchange()
 	case *routing.Queue:
 		subject = e.Name.AsQueue()
+	case *routing.Policy:
+		subject = e.String()
 	case *routing.Binding:
 		subject = fmt.Sprintf("binding of '%s' to %s", e.Destination, e.Source.AsExchange())
 	}
@@ -163,4 +233,7 @@ func (r *Result) fail(entry routing.Entry, reason string) {
 		reason = subject + ": " + reason
 	}
 	r.Failed = append(r.Failed, reason)
+	if err.Code == amqp.InternalError || strings.Contains(reason, "target replication factor") {
+		r.MayPass = reason
+	}
 }

@@ -9,38 +9,57 @@ import (
 	"strings"
 
 	"balsa/internal/amqp"
+	"balsa/internal/human"
 	"balsa/internal/rules/routing"
 )
 
 // Plan has the part of some definitions that balsa can take, and names the rest.
 type Plan struct {
-	entries        []routing.Entry // the bindings come last
+	policies       []*routing.Policy // in policyOrder
+	entries        []routing.Entry   // the bindings come last
+	exported       bool              // RabbitMQ has written the file
 	leftOut, notes []string
 }
 
+// Options say how Read takes a file.
+type Options struct {
+	// VHost chooses one virtual host of a broker's export, or is the destination for the export of a
+	// single one. It may be empty.
+	VHost string
+	// KeepTemporary also takes transient auto-delete queues. In an export they belong to the clients
+	// that were connected, and would fill up for ever.
+	KeepTemporary bool
+}
+
+// The types of queues, and the word for exchanges in a binding.
+const (
+	exchange = "exchange"
+	classic  = "classic"
+	quorum   = "quorum"
+)
+
 type planner struct {
 	Plan
+	Options
 
-	only     string // the virtual host to import; empty: all
-	implied  string // the virtual host of elements that name none
-	found    bool   // the file has something in the virtual hosts to import
-	defaults map[string]string
-	policies map[string][]*policy
+	implied   string // the virtual host of elements that name none
+	found     bool   // the file has something in the virtual hosts to import
+	defaults  map[string]string
+	temporary []named
 
 	omittedExchanges, omittedQueues map[named]bool
 }
 
-// Read reads definitions in UTF-8. vhost chooses one virtual host of a broker's export, or is the
-// destination for the export of a single one. It may be empty.
-func Read(input io.Reader, vhost string) (*Plan, error) {
+// Read reads definitions in UTF-8, or in UTF-16 with a byte-order mark.
+func Read(input io.Reader, options Options) (*Plan, error) {
 	d, err := readDefinitions(input)
 	if err != nil {
 		return nil, err
 	}
 	p := planner{
-		Plan: Plan{leftOut: []string{}, notes: []string{}},
-		only: vhost, implied: cmp.Or(vhost, d.OriginalVHost, routing.DefaultVHost),
-		defaults: map[string]string{}, policies: map[string][]*policy{},
+		Plan:    Plan{leftOut: []string{}, notes: []string{}, exported: d.Version != ""},
+		Options: options, implied: cmp.Or(options.VHost, d.OriginalVHost, routing.DefaultVHost),
+		defaults:         map[string]string{},
 		omittedExchanges: map[named]bool{}, omittedQueues: map[named]bool{},
 	}
 	p.addVHosts(&d)
@@ -63,8 +82,15 @@ func Read(input io.Reader, vhost string) (*Plan, error) {
 			p.addBinding(&b)
 		}
 	}
-	if vhost != "" && !p.found {
-		return nil, fmt.Errorf("they have nothing in vhost '%s'", vhost)
+	if p.VHost != "" && !p.found {
+		return nil, fmt.Errorf("they have nothing in vhost '%s'", p.VHost)
+	}
+	if n := len(p.temporary); n > 0 {
+		p.leaveOut("%s of connected clients with their bindings, such as %s: the clients declare them again",
+			human.Plural(int64(n), "temporary queue"), describe("queue", p.temporary[0]))
+	}
+	if strings.HasPrefix(d.Version, "3.") {
+		p.noteDeliveryLimit()
 	}
 	slices.Sort(p.leftOut)
 	p.leftOut = slices.Compact(p.leftOut)
@@ -74,7 +100,7 @@ func Read(input io.Reader, vhost string) (*Plan, error) {
 // wants completes the virtual host of an element, and says whether it is to be imported.
 func (p *planner) wants(vhost *string) bool {
 	*vhost = cmp.Or(*vhost, p.implied)
-	wanted := p.only == "" || *vhost == p.only
+	wanted := p.VHost == "" || *vhost == p.VHost
 	p.found = p.found || wanted
 	return wanted
 }
@@ -92,8 +118,8 @@ func (p *planner) addVHosts(d *definitions) {
 		d.VHosts = append(d.VHosts, vhost{Metadata: d.Metadata})
 	}
 	for _, v := range d.VHosts {
-		kind := cmp.Or(v.DefaultQueueType, v.Metadata.DefaultQueueType, classic)
-		if p.wants(&v.Name) && kind != classic && kind != "undefined" {
+		kind := cmp.Or(queueType(v.DefaultQueueType), queueType(v.Metadata.DefaultQueueType), classic)
+		if p.wants(&v.Name) && kind != classic {
 			p.defaults[v.Name] = kind
 			p.notes = append(p.notes, fmt.Sprintf("vhost '%s' has no default queue type here: "+
 				"later queues follow the rules of %s only with x-queue-type", v.Name, kind))
@@ -140,7 +166,7 @@ func (p *planner) addParameters(d *definitions) error {
 		default:
 			inner := policy{named: one.named, operator: true}
 			if err := json.Unmarshal(one.Value, &inner); err != nil {
-				return fmt.Errorf("%s: %w", &inner, err)
+				return fmt.Errorf("%s: %w", describe("operator policy", one.named), err)
 			}
 			d.Policies = append(d.Policies, inner)
 		}
@@ -153,9 +179,7 @@ func (p *planner) addParameters(d *definitions) error {
 			return err
 		}
 	}
-	if len(p.policies) > 0 {
-		p.notes = append(p.notes, "policies do not reach queues and exchanges that are declared later")
-	}
+	slices.SortStableFunc(p.policies, policyOrder)
 	return nil
 }
 
@@ -172,29 +196,62 @@ func (p *planner) addExchange(e *declaration) {
 		p.leaveOut("%s with its bindings: it has the type '%s'", describe(exchange, e.named), routesAs)
 	default:
 		p.entries = append(p.entries, &routing.Exchange{
-			Name: routing.Name(e.named), Type: e.Type, Durable: e.Durable, AutoDelete: e.AutoDelete,
-			Internal: e.Internal, Arguments: amqp.Table(e.Arguments), Policy: p.policyOf(exchange, e.named),
+			Name: routing.Name(e.named), Type: e.Type, Durable: e.durable(), AutoDelete: e.AutoDelete,
+			Internal: e.Internal, Arguments: amqp.Table(e.Arguments),
 		})
+	}
+}
+
+// queueType returns the short name of a type, or "" for none.
+func queueType(name string) string {
+	if name == "undefined" {
+		return ""
+	}
+	return strings.TrimSuffix(strings.TrimPrefix(name, "rabbit_"), "_queue")
+}
+
+// noteDeliveryLimit names the quorum queues that had no limit in RabbitMQ 3, and get that of RabbitMQ 4.
+func (p *planner) noteDeliveryLimit() {
+	var policies routing.Topology
+	for _, policy := range p.policies {
+		policies = policies.Apply(routing.Change{Entry: policy})
+	}
+	var names []routing.Name
+	for _, entry := range p.entries {
+		entry, _ = (&routing.State{Topology: policies}).WithPolicies(entry)
+		if q, _ := entry.(*routing.Queue); q.Quorum() {
+			if _, ok := slices.Concat(q.Arguments, q.Policy).Get(routing.ArgDeliveryLimit); !ok {
+				names = append(names, q.Name)
+			}
+		}
+	}
+	if len(names) > 0 {
+		p.notes = append(p.notes, fmt.Sprintf("%s, such as %s, will give a message up after 20 redeliveries, as in "+
+			"RabbitMQ 4: a policy with delivery-limit -1 turns that off",
+			human.Plural(int64(len(names)), "quorum queue"), names[0].AsQueue()))
 	}
 }
 
 func (p *planner) addQueue(q *declaration) {
 	arguments := amqp.Table(q.Arguments)
 	kind, _ := amqp.Lookup[string](arguments, routing.ArgQueueType)
-	if kind = cmp.Or(kind, q.Type); kind == "" && q.Durable && !q.AutoDelete {
+	if kind = cmp.Or(queueType(kind), queueType(q.Type)); kind == "" && q.durable() && !q.AutoDelete {
 		kind = p.defaults[q.VHost]
 	}
 	switch kind = cmp.Or(kind, classic); {
 	case q.Name == "":
 		p.leaveOut("a queue without a name in vhost '%s'", q.VHost)
+	case q.Exclusive || strings.HasPrefix(q.Name, routing.ReservedPrefix),
+		q.AutoDelete && !q.durable() && !p.KeepTemporary:
+		p.omittedQueues[q.named], p.temporary = true, append(p.temporary, q.named)
 	case kind != classic && kind != quorum:
 		p.omittedQueues[q.named] = true
 		p.leaveOut("%s with its bindings: bind a topic instead, with `balsa exchange bind --stream`",
 			describe(kind+" queue", q.named))
 	default:
 		p.entries = append(p.entries, &routing.Queue{
-			Name: routing.Name(q.named), Durable: q.Durable, AutoDelete: q.AutoDelete,
-			Arguments: arguments.With(routing.ArgQueueType, kind), Policy: p.policyOf(kind, q.named),
+			Name: routing.Name(q.named), Durable: q.durable(), AutoDelete: q.AutoDelete,
+			Arguments: arguments.With(routing.ArgQueueType, kind),
 		})
 	}
 }
@@ -202,14 +259,10 @@ func (p *planner) addQueue(q *declaration) {
 func (p *planner) addBinding(b *binding) {
 	source, target := named{b.VHost, b.Source}, named{b.VHost, b.Destination}
 	toExchange := b.DestinationType == exchange
-	if strings.HasPrefix(b.Source, routing.ReservedPrefix) {
-		if (routing.Topology{}).Exchange(routing.Name(source)) == nil {
-			p.leaveOut("%s with its bindings: only RabbitMQ has it", describe(exchange, source))
-			return
-		}
-		if len(p.policyOf(exchange, source)) > 0 {
-			p.leaveOut("alternate-exchange of the built-in %s", describe(exchange, source))
-		}
+	builtIn := (routing.Topology{}).Exchange(routing.Name(source)) != nil
+	if strings.HasPrefix(b.Source, routing.ReservedPrefix) && !builtIn {
+		p.leaveOut("%s with its bindings: only RabbitMQ has it", describe(exchange, source))
+		return
 	}
 	omitted := toExchange && p.omittedExchanges[target] || !toExchange && p.omittedQueues[target]
 	if b.Source != "" && !omitted && !p.omittedExchanges[source] {

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -10,17 +11,37 @@ import (
 	"balsa/internal/amqp"
 	"balsa/internal/client/operator"
 	"balsa/internal/rules/routing"
-	"balsa/internal/wire"
 )
 
-// planned returns a line for each entry of a plan, or the error.
-func planned(text, vhost string) string {
-	p, err := Read(strings.NewReader(text), vhost)
+// imported carries a plan out in an empty cluster. refuse answers for policies, unless it is nil.
+func imported(p *Plan, refuse *amqp.Error) (after routing.Topology, r *Result, _ error) {
+	empty := routing.State{Kind: func(string) routing.TopicKind { return routing.NoTopic }}
+	simulate, r := simulation(empty), &Result{LeftOut: p.leftOut, Notes: p.notes}
+	decide := func(ctx context.Context, ops routing.Operations) (routing.Results, error) {
+		if _, isPolicy := ops[0].Entry.(*routing.Policy); isPolicy && refuse != nil {
+			return routing.Results{refuse}, nil
+		}
+		results, err := simulate(ctx, ops)
+		for i, op := range ops {
+			if e, _ := (&routing.State{Topology: after}).WithPolicies(op.Entry); results[i] == nil {
+				after = after.Apply(routing.Change{Entry: e})
+			}
+		}
+		return results, err
+	}
+	err := p.carryOut(context.Background(), empty, decide, r)
+	return after, r, err
+}
+
+// planned returns a line for each entry that an import creates, or the error.
+func planned(text, vhost string, refuse *amqp.Error) string {
+	p, err := Read(strings.NewReader(text), Options{VHost: vhost})
 	if err != nil {
 		return err.Error()
 	}
-	var lines []string
-	for _, entry := range p.entries {
+	after, r, _ := imported(p, refuse)
+	lines := r.Failed
+	for entry := range after.All() {
 		switch e := entry.(type) {
 		case *routing.Exchange:
 			lines = append(lines, fmt.Sprintf("%s %s [%s]", e.Name.Topic(), e.Type, operator.Arguments(e.Policy)))
@@ -47,8 +68,38 @@ shop--orders topic [alternate-exchange="failed"]
 shop--parked classic [x-max-length=1000 x-message-ttl=86400000]`
 	for name, vhost := range map[string]string{"3": "shop", "4": "shop", "3-vhost": "shop", "4-vhost": ""} {
 		text, err := os.ReadFile("testdata/rabbitmq-" + name + ".json")
-		if got := planned(string(text), vhost); err != nil || got != want {
-			t.Errorf("%s: %v\n%s", name, err, got)
+		// A cluster that refuses the policies still gets their effect on these queues.
+		for _, refuse := range []*amqp.Error{nil, {Code: amqp.AccessRefused}, {Code: amqp.NotImplemented}} {
+			if got := planned(string(text), vhost, refuse); err != nil || got != want {
+				t.Errorf("%s, %v: %v\n%s", name, refuse, err, got)
+			}
+		}
+	}
+}
+
+// rabbitmqctl of RabbitMQ 4.2.5 has exported the file while clients had exclusive, auto-delete and
+// server-named queues.
+func TestExportInUse(t *testing.T) {
+	text, err := os.ReadFile("testdata/rabbitmq-4-in-use.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := Read(strings.NewReader(string(text)), Options{VHost: "/"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	after, r, _ := imported(p, nil)
+	if len(r.Failed) > 0 || r.Policies != 4 || after.Queue("celeryev.1") != nil {
+		t.Errorf("got %+v", r)
+	}
+	for queue, want := range map[string]string{"work": "dlx", "qq": "dlx", "work.dlq": ""} { // as RabbitMQ reported
+		if got := after.Queue(queue).Applied; got.Policy != want || got.OperatorPolicy != "cap" {
+			t.Errorf("%s has %+v", queue, got)
+		}
+	}
+	for _, want := range []string{"3 temporary queues", "2 bindings of queues that the file lacks", "exchange 'h'"} {
+		if !strings.Contains(strings.Join(r.LeftOut, "\n"), want) {
+			t.Errorf("%q is not among %q", want, r.LeftOut)
 		}
 	}
 }
@@ -60,11 +111,14 @@ func TestRead(t *testing.T) {
 		{q + `,"vhosts":[{"name":"/","default_queue_type":"quorum"}]}`, "q quorum []"},
 		{q + `,"metadata":{"default_queue_type":"quorum"}}`, "q quorum []"},
 		{q + `,"metadata":{"default_queue_type":"undefined"}}`, "q classic []"},
-		{q + `,"policies":[{"priority":1,"definition":{"delivery-limit":2,"max-length":7}},
-			{"definition":{"expires":9,"alternate-exchange":"e"}}]}`, "q classic [x-expires=9]"},
-		{q + `,"policies":[{"definition":{"max-length":7}}],
-			"parameters":[{"component":"operator_policy","value":{"definition":{"max-length":8}}}]}`, "length=7]"},
-		{q + `,"policies":[{"name":"p","pattern":"(?<!a)b"}]}`, "rewrite its pattern"},
+		{q + `,"policies":[{"name":"a","priority":1,"definition":{"delivery-limit":2,"max-length":7}},
+			{"name":"b","definition":{"expires":9,"alternate-exchange":"e"}}]}`, "q classic [x-expires=9]"},
+		{q + `,"policies":[{"name":"a","definition":{"max-length":7}}],
+			"parameters":[{"name":"o","component":"operator_policy","value":{"definition":{"max-length":8}}}]}`, "=7]"},
+		{q + `,"policies":[{"name":"p","pattern":"(?<!a)q","definition":{"expires":9}}]}`, "[x-expires=9]"},
+		{q + `,"policies":[{"name":"p","pattern":"("}]}`, "invalid pattern for policy 'p'"},
+		{arguments(`{"x-queue-type":"undefined"}`), "q classic []"},
+		{arguments(`{"x-queue-type":"rabbit_quorum_queue"}`), "q quorum []"},
 		{q + ",\r\n}", "line 2: "},
 		{`{"queues":[{"name":5}]}`, "must not be a JSON number"},
 		{`[]`, "no list of exchanges"},
@@ -75,25 +129,16 @@ func TestRead(t *testing.T) {
 		{q + strings.Repeat(" ", MaxBytes-len(q)-1) + "}", "q classic []"},
 		{q + strings.Repeat(" ", MaxBytes-len(q)) + "}", "larger than"},
 	} {
-		if got := planned(test.text, ""); !strings.Contains(got, test.want) {
+		if got := planned(test.text, "", nil); !strings.Contains(got, test.want) {
 			t.Errorf("%.200s: got %s, want %s", test.text, got, test.want)
 		}
 	}
 }
 
-func TestNegativeLookahead(t *testing.T) {
-	for pattern, want := range map[string]string{
-		`^(?!amq\.).*`: "a a.dlq b", `^(?!.*\.dlq$)a`: "a amq.x", `^(?!(amq|b)|[)])`: "a a.dlq",
-		`^(?!a)b|dlq`: "a.dlq b",
-	} {
-		matches, err := compilePattern(pattern)
-		if err != nil {
-			t.Fatal(err)
-		}
-		names := slices.DeleteFunc([]string{"a", "a.dlq", "amq.x", "b"}, func(n string) bool { return !matches(n) })
-		if got := strings.Join(names, " "); got != want {
-			t.Errorf("%s matches %s, want %s", pattern, got, want)
-		}
+func TestFileWithoutQueues(t *testing.T) {
+	p, err := Read(strings.NewReader(`{"users":[{"name":"u"}],"policies":[{"name":"p"}]}`), Options{})
+	if err != nil || len(p.policies) != 1 {
+		t.Errorf("got %+v, %v", p, err)
 	}
 }
 
@@ -106,15 +151,10 @@ func FuzzRead(f *testing.F) {
 	f.Add(string(seed))
 	f.Add(`{"queues":[{"name":"q","arguments":{"x-overflow":[{"a":null}],"x-expires":1.5}}]}`)
 	f.Fuzz(func(_ *testing.T, text string) {
-		p, err := Read(strings.NewReader(text), "")
+		p, err := Read(strings.NewReader(text), Options{})
 		if err != nil {
 			return
 		}
-		var ops routing.Operations
-		for _, e := range p.entries {
-			wire.Append(nil, e)
-			ops = append(ops, routing.Operation{Verb: routing.SetPolicy, Entry: e})
-		}
-		simulate(routing.State{Kind: func(string) routing.TopicKind { return routing.NoTopic }}, ops)
+		_, _, _ = imported(p, nil)
 	})
 }

@@ -39,6 +39,7 @@ const (
 	DeadLetters             // the dead letters of Group go to Topic
 	Schedule                // it has a Name, and sends to Topic
 	Link                    // Entry routes messages of AMQP
+	Policy                  // the policy Name of the virtual host Group routes to Topic
 )
 
 // Thing is something that has an owner.
@@ -68,6 +69,8 @@ func (t Thing) String() string {
 	switch t.Kind {
 	case DeadLetters:
 		return fmt.Sprintf("the dead letters of group %s in %s", t.Group, t.Topic)
+	case Policy:
+		return fmt.Sprintf("policy '%s' in vhost '%s'", t.Name, t.Group)
 	case Schedule:
 		return fmt.Sprintf("schedule %s of queue %s", t.Name, t.Topic)
 	default:

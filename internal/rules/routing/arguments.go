@@ -265,7 +265,11 @@ func (q *Queue) Configs() (topic, group map[string]string) {
 	if n, ok := q.limit(ArgMaxBytes); ok {
 		topic[queueing.ConfigMaxBytes] = strconv.FormatInt(n, 10)
 	}
-	if overflow, ok := setting[string](q.Arguments, q.Policy, ArgOverflow); ok {
+	first, second := q.Arguments, q.Policy
+	if q.Quorum() { // as in RabbitMQ
+		first, second = second, first
+	}
+	if overflow, ok := setting[string](first, second, ArgOverflow); ok {
 		topic[queueing.ConfigOverflow] = overflow
 	}
 	if n, _ := q.limit(ArgMaxPriority); n > 0 {

@@ -31,6 +31,8 @@ func EntryFields(f *wire.Fields, e *Entry) {
 			*e = new(Binding)
 		case consumerKind:
 			*e = new(Consumer)
+		case policyKind:
+			*e = new(Policy)
 		default:
 			f.Fail(fmt.Errorf("unknown kind of entry %q", kind))
 			return
@@ -42,21 +44,45 @@ func EntryFields(f *wire.Fields, e *Entry) {
 // Fields implements wire.Message.
 func (e *Exchange) Fields(f *wire.Fields) {
 	nameFields(f, &e.Name.VHost, &e.Name.Name, &e.Type)
-	flagFields(f, &e.Durable, &e.AutoDelete, &e.Internal)
+	applied := !e.Applied.IsZero()
+	flagFields(f, &e.Durable, &e.AutoDelete, &e.Internal, &applied)
 	tableFields(f, &e.Arguments)
 	tableFields(f, &e.Policy)
 	e.Owner.fields(f)
+	if applied {
+		e.Applied.fields(f)
+	}
 }
 
 // Fields implements wire.Message.
 func (q *Queue) Fields(f *wire.Fields) {
 	nameFields(f, &q.Name.VHost, &q.Name.Name)
-	flagFields(f, &q.Durable, &q.AutoDelete)
+	applied := !q.Applied.IsZero()
+	flagFields(f, &q.Durable, &q.AutoDelete, &applied)
 	q.Exclusive.Fields(f)
 	tableFields(f, &q.Arguments)
 	tableFields(f, &q.Policy)
 	q.Owner.fields(f)
 	wire.Fixed64(f, &q.Used)
+	if applied {
+		q.Applied.fields(f)
+	}
+}
+
+// Fields implements wire.Message.
+func (p *Policy) Fields(f *wire.Fields) {
+	nameFields(f, &p.Name.VHost, &p.Name.Name, &p.ApplyTo)
+	flagFields(f, &p.Operator)
+	f.Str(&p.Pattern)
+	wire.Int(f, &p.Priority)
+	tableFields(f, &p.Definition)
+	p.Owner.fields(f)
+}
+
+func (a *Applied) fields(f *wire.Fields) {
+	nameFields(f, &a.Policy, &a.OperatorPolicy)
+	a.Owner.fields(f)
+	tableFields(f, &a.Fixed)
 }
 
 // Fields implements wire.Message.

@@ -18,6 +18,8 @@ func sampleEntries() Entries {
 		&Queue{Name: named("q"), AutoDelete: true, Exclusive: holder, Policy: arguments, Used: 5},
 		&Binding{Source: named("x"), Destination: "q", Key: "k", Previous: owner},
 		&Consumer{Queue: named("q"), ID: holder, Exclusive: true, Rank: 4},
+		&Policy{Name: named("p"), Operator: true, Pattern: "^q", ApplyTo: "all", Priority: -1, Definition: arguments},
+		&Exchange{Name: named("y"), Applied: Applied{"p", "o", owner, arguments}},
 	}
 }
 
@@ -27,6 +29,8 @@ func TestStoredBytes(t *testing.T) {
 		"0071012f0171020409000000000000000000000000000000030400000000080000000401616201000000000000000000000005",
 		"0062012f01780171016b0004000000000000000004557365720175016801",
 		"0063012f0171040900000000000000000000000000000003010400000000",
+		"0070012f017003616c6c01025e710108000000040161620100000000",
+		"0065012f0179000804000000000400000000000000000170016f04557365720175016801080000000401616201",
 	}
 	for i, e := range sampleEntries() {
 		if got := hex.EncodeToString(wire.Append(nil, &Change{Entry: e})); got != golden[i] {

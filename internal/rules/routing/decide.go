@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"strings"
+	"time"
 
 	"balsa/internal/amqp"
 	"balsa/internal/wire"
@@ -14,7 +15,7 @@ type Verb uint8
 
 // The verbs. Each may be repeated without harm.
 const (
-	// Declare adds an entry, or checks that the existing one is equivalent.
+	// Declare adds an entry, or checks that the existing one is equivalent. It replaces a Policy.
 	Declare Verb = iota
 	// Verify is Declare for a user who may not add the entry.
 	Verify
@@ -22,7 +23,8 @@ const (
 	Delete
 	// DeleteUnused is Delete for an exchange without bindings, or a queue without consumers.
 	DeleteUnused
-	// SetPolicy is Declare, and also replaces the Policy of an existing exchange or queue.
+	// SetPolicy is Declare, and also replaces the field Policy of an existing exchange or queue. That
+	// holds until a stored policy applies.
 	SetPolicy
 	// Use restarts the time of x-expires. Only brokers may send it.
 	Use
@@ -58,6 +60,10 @@ type State struct {
 	Version uint64
 	// Config returns a config of a queue's topic, or of the group with its name. It may be nil.
 	Config func(topic, name string) string
+	// Denied returns the names with a prefix for which an ACL denies something. It may be nil.
+	Denied func(prefix string) []string
+	// Matching sums up the time that the operations of one request spend on patterns. It may be nil.
+	Matching *time.Duration
 }
 
 // Plan is the effect of an Operation. The controller keeps the topic of each added or changed Queue
@@ -94,6 +100,8 @@ func (s State) Decide(op Operation) (Plan, *amqp.Error) {
 		err = p.binding(e)
 	case *Consumer:
 		err = p.consumer(e)
+	case *Policy:
+		err = p.policy(e)
 	}
 	return p.Plan, err
 }
@@ -195,9 +203,14 @@ func (p *planner) adopt() *amqp.Error {
 	return nil
 }
 
-// changesPolicy says whether the operation replaces a policy by another one.
-func (p *planner) changesPolicy(current, next amqp.Table) bool {
-	return p.Verb == SetPolicy && !bytes.Equal(current.Sorted().Encode(), next.Sorted().Encode())
+// redeclare gives an equivalent queue or exchange its next owner, and the settings of SetPolicy.
+func (p *planner) redeclare(current Entry) *amqp.Error {
+	_, _, settings, _ := governed(p.Entry)
+	if p.Verb == SetPolicy && !bytes.Equal(fixedSettings(current).Sorted().Encode(), settings.Sorted().Encode()) {
+		return p.putNew(withSettings(current, settings, Applied{}).withOwner(p.Entry.owner()))
+	}
+	p.put(current.withOwner(p.successor(current)))
+	return nil
 }
 
 func (p *planner) exchange(e *Exchange) *amqp.Error {
@@ -219,18 +232,12 @@ func (p *planner) exchange(e *Exchange) *amqp.Error {
 	case current == nil && p.Verb == Verify:
 		return NoExchange(e.Name)
 	case current == nil:
-		p.put(e)
-		return nil
+		return p.putNew(e)
 	}
 	if err := e.differsFrom(current); err != nil || reserved {
 		return err
 	}
-	p.put(edited(current, func(next *Exchange) {
-		if next.Owner = p.successor(current); p.changesPolicy(current.Policy, e.Policy) {
-			next.Policy, next.Owner = e.Policy, e.Owner
-		}
-	}))
-	return nil
+	return p.redeclare(current)
 }
 
 func (p *planner) removeExchange(n Name) {
@@ -275,8 +282,7 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 		if err := q.check(); err != nil {
 			return err
 		}
-		p.put(edited(q, func(q *Queue) { q.Used = 0 }))
-		return nil
+		return p.putNew(edited(q, func(q *Queue) { q.Used = 0 }))
 	}
 	if err := p.ReachQueue(q.Name, p.Connection); err != nil {
 		return err
@@ -292,17 +298,12 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 		}
 		return cmp.Or(q.check(), q.differsFrom(plain))
 	}
-	next := edited(current, func(next *Queue) {
-		if next.Owner = p.successor(current); p.changesPolicy(current.Policy, q.Policy) {
-			next.Policy, next.Owner = q.Policy, q.Owner
-		}
-	})
-	err := cmp.Or(checkArguments(q.Name.AsQueue(), nil, q.Arguments), q.differsFrom(current), next.check())
+	err := cmp.Or(checkArguments(q.Name.AsQueue(), nil, q.Arguments), q.differsFrom(current),
+		checkArguments(q.Name.AsQueue(), queueArguments, q.Policy))
 	if err != nil {
 		return err
 	}
-	p.put(next)
-	return nil
+	return p.redeclare(current)
 }
 
 func (p *planner) use(q *Queue) {

@@ -9,7 +9,8 @@ import (
 	"balsa/server/acl"
 )
 
-// Entry is an *Exchange, a *Queue, a *Binding or a *Consumer. An entry in a Topology never changes.
+// Entry is an *Exchange, a *Queue, a *Binding, a *Consumer or a *Policy. An entry in a Topology never
+// changes.
 type Entry interface {
 	wire.Message
 	key() key
@@ -56,8 +57,9 @@ type Exchange struct {
 	Durable, AutoDelete, Internal bool
 	Arguments                     amqp.Table
 	// Policy has further arguments, which an operator has set. Clients need not repeat them.
-	Policy amqp.Table
-	Owner  Owner // for the alternate exchange
+	Policy  amqp.Table
+	Applied Applied
+	Owner   Owner // for the alternate exchange
 }
 
 // Queue is the declaration of a queue. A queue that another front end has created has none.
@@ -67,7 +69,8 @@ type Queue struct {
 	Exclusive           Holder // the only connection that may use it
 	Arguments           amqp.Table
 	Policy              amqp.Table // as that of an Exchange
-	Owner               Owner      // for the dead-letter exchange
+	Applied             Applied
+	Owner               Owner // for the dead-letter exchange
 	// Used is the version of the metadata at the last use that x-expires counts. It is 0 until a
 	// client has finished declaring the queue.
 	Used uint64
@@ -102,12 +105,13 @@ func (b *Binding) Target() Name { return b.Source.Sibling(b.Destination) }
 // with its length. So the key of a name is a prefix of just the keys that belong to that name.
 type key []byte
 
-// The kinds of keys. The first four are stored in a Change.
+// The kinds of keys. The first five are stored in a Change.
 const (
 	exchangeKind   = 'e'
 	queueKind      = 'q'
 	bindingKind    = 'b'
 	consumerKind   = 'c'
+	policyKind     = 'p'
 	toExchangeKind = 'E' // the index of bindings by destination
 	toTopicKind    = 'T' // likewise
 	sizeKind       = 's' // the sizes by user

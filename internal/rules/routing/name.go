@@ -3,7 +3,7 @@
 //
 // A Topology is part of the cluster's metadata. State.Decide turns an Operation into Changes, the
 // controller replicates them, and every node routes by its own copy (Topology.Route). Only Do and
-// Describe do I/O, and nothing reads a clock.
+// Describe do I/O. Only the match of a Policy reads a clock, for its time limit.
 package routing
 
 import (

@@ -27,6 +27,13 @@ type Results []*amqp.Error
 // Entries are the entries that a user may see.
 type Entries []Entry
 
+// HasPolicies says whether a change needs brokers that know policies.
+func (c Change) HasPolicies() bool {
+	_, isPolicy := c.Entry.(*Policy)
+	_, _, _, applied := governed(c.Entry)
+	return isPolicy || !applied.IsZero()
+}
+
 // ErrUnsupported means that a broker does not know the tagged fields of the topology.
 var ErrUnsupported = errors.New("exchanges and bindings need a later release of balsa on every broker")
 
@@ -125,7 +132,7 @@ func Failure(err error) *amqp.Error {
 // Describe returns the part of a cluster's topology that the user may see.
 func Describe(ctx context.Context, send Send) (t Topology, _ error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(tagged.Topology, nil)
+	req.UnknownTags.Set(tagged.Topology, []byte{1}) // with policies
 	answer, err := send(ctx, req)
 	if err != nil {
 		return t, err

@@ -64,6 +64,9 @@ func Require(user Rights, needed ...Right) *amqp.Error {
 
 // RefuseAdoption returns the reason why a user may not Adopt an entry, or "".
 func RefuseAdoption(entry Entry, user Rights) string {
+	if p, ok := entry.(*Policy); ok {
+		return State{}.lacksForPolicy(p, Declare, user.May)
+	}
 	if r := lacking(user, neededFor(Operation{Verb: Adopt, Entry: entry})...); r != nil {
 		return "it needs " + r.String()
 	}
@@ -80,6 +83,9 @@ func (r Right) String() string {
 // who may see an existing entry may declare it again.
 func (s State) Authorize(op Operation, user Rights, by Owner) (Operation, *amqp.Error) {
 	op.Entry = op.Entry.withOwner(by)
+	if p, ok := op.Entry.(*Policy); ok {
+		return op, s.authorizePolicy(p, op.Verb, user)
+	}
 	needed, exists := neededFor(op), s.Has(op.Entry)
 	switch e := op.Entry.(type) {
 	case *Exchange:
@@ -145,15 +151,39 @@ func LinkOf(entry Entry) (_ Link, ok bool) {
 		return e.link(), true
 	case *Exchange:
 		to, ok := e.Alternate()
-		return Link{From: e.Name, To: to, Owner: e.Owner}, ok
+		return Link{From: e.Name, To: to, Owner: linkOwner(e)}, ok
 	case *Queue:
 		to, routingKey, ok := e.DeadLetterExchange()
 		if to.Name == "" && routingKey != nil {
 			to.Name = *routingKey
 		}
-		return Link{From: e.Name, To: to, Owner: e.Owner}, ok
+		return Link{From: e.Name, To: to, Owner: linkOwner(e)}, ok
 	}
 	return Link{}, false
+}
+
+// LinkedByPolicy says whether the link of a queue or an exchange has no part that a client declared.
+// Then it has the rights of the policy's owner, which no client can turn to a destination of its own.
+func LinkedByPolicy(entry Entry) bool {
+	declares := func(arguments amqp.Table, name string) bool {
+		_, ok := arguments.Get(name)
+		return ok
+	}
+	switch e := entry.(type) {
+	case *Exchange:
+		return e.Applied.Policy != "" && !declares(e.Arguments, ArgAlternate)
+	case *Queue:
+		return e.Applied.Policy != "" && !declares(e.Arguments, ArgDeadLetterExchange) &&
+			!declares(e.Arguments, ArgDeadLetterKey)
+	}
+	return false
+}
+
+func linkOwner(entry Entry) Owner {
+	if _, _, _, applied := governed(entry); LinkedByPolicy(entry) {
+		return applied.Owner
+	}
+	return entry.owner()
 }
 
 // Visible says whether a user may see an entry.
@@ -168,6 +198,8 @@ func Visible(entry Entry, user Rights) bool {
 		return sees(e.Source) && sees(e.Target())
 	case *Consumer:
 		return sees(e.Queue)
+	case *Policy:
+		return sees(e.Name.Sibling("")) || user.MayCluster(kmsg.ACLOperationDescribeConfigs)
 	}
 	return false
 }

@@ -84,10 +84,10 @@ func (r *router) visit(e *Exchange) {
 	switch alternate, ok := e.Alternate(); {
 	case matched && r.keys != nil || !ok:
 	case alternate.Name != "":
-		r.follow(Link{From: e.Name, To: alternate, Owner: e.Owner}, true)
+		r.follow(Link{From: e.Name, To: alternate, Owner: linkOwner(e)}, true)
 	default:
 		for _, queue := range r.keys {
-			r.follow(Link{From: e.Name, To: e.Name.Sibling(queue), Owner: e.Owner}, false)
+			r.follow(Link{From: e.Name, To: e.Name.Sibling(queue), Owner: linkOwner(e)}, false)
 		}
 	}
 }

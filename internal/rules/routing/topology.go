@@ -2,6 +2,7 @@ package routing
 
 import (
 	"iter"
+	"strings"
 
 	iradix "github.com/hashicorp/go-immutable-radix"
 
@@ -10,8 +11,8 @@ import (
 	"balsa/server/acl"
 )
 
-// Topology has the exchanges, bindings, declared queues and consumers of a cluster. It is immutable,
-// and a change shares nearly all memory with its predecessor. The zero value is empty. Two
+// Topology has the exchanges, bindings, declared queues, consumers and policies of a cluster. It is
+// immutable, and a change shares nearly all memory with its predecessor. The zero value is empty. Two
 // topologies that are == have the same entries.
 type Topology struct{ tree *iradix.Tree }
 
@@ -25,6 +26,9 @@ type Change struct {
 func (t Topology) Apply(c Change) Topology {
 	if t.tree == nil {
 		t.tree = iradix.New()
+	}
+	if p, ok := c.Entry.(*Policy); ok {
+		c.Entry = edited(p, func(p *Policy) { p.pattern = newPattern(p.Pattern) })
 	}
 	txn, keys := t.tree.Txn(), []key{c.Entry.key()}
 	if old, ok := txn.Get(keys[0]); ok {
@@ -58,7 +62,11 @@ type Size struct {
 // sizeOf estimates the nodes of the tree, and the decoded form of the entry.
 func sizeOf(e Entry) Size {
 	const nodeBytes, decodedRatio = 512, 6
-	return Size{bounds.Caller(e.owner().User), int64(nodeBytes + decodedRatio*len(wire.Append(nil, e)))}
+	bytes := nodeBytes + decodedRatio*len(wire.Append(nil, e))
+	if p, ok := e.(*Policy); ok {
+		bytes += compiledRatio * (len(p.Pattern) + 1)
+	}
+	return Size{bounds.Caller(e.owner().User), int64(bytes)}
 }
 
 func addSize(txn *iradix.Txn, e Entry, sign int64) {
@@ -114,10 +122,10 @@ func (t Topology) hasBelow(prefix key) bool {
 	return false
 }
 
-// All yields all entries: exchanges, queues, bindings and consumers, each in a fixed order.
+// All yields all entries: exchanges, queues, bindings, consumers and policies, each in a fixed order.
 func (t Topology) All() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
-		for _, kind := range []byte{exchangeKind, queueKind, bindingKind, consumerKind} {
+		for _, kind := range []byte{exchangeKind, queueKind, bindingKind, consumerKind, policyKind} {
 			for e := range below[Entry](t, key{kind}) {
 				if !yield(e) {
 					return
@@ -128,7 +136,15 @@ func (t Topology) All() iter.Seq[Entry] {
 }
 
 // Exchanges yields the declared exchanges, without those that every virtual host has.
-func (t Topology) Exchanges() iter.Seq[*Exchange] { return below[*Exchange](t, key{exchangeKind}) }
+func (t Topology) Exchanges() iter.Seq[*Exchange] {
+	return func(yield func(*Exchange) bool) {
+		for e := range below[*Exchange](t, key{exchangeKind}) {
+			if !isBuiltIn(e.Name) && !yield(e) {
+				return
+			}
+		}
+	}
+}
 
 // Queues yields the declared queues.
 func (t Topology) Queues() iter.Seq[*Queue] { return below[*Queue](t, key{queueKind}) }
@@ -163,20 +179,32 @@ func (t Topology) Has(e Entry) bool { return at[Entry](t, e.key()) != nil }
 // Queue returns the declaration of a topic, or nil.
 func (t Topology) Queue(topic string) *Queue { return at[*Queue](t, newKey(queueKind, topic)) }
 
+// builtInExchanges are those with a name that every virtual host has. The topology stores one only
+// while a policy gives it an alternate exchange.
+var builtInExchanges = []struct{ name, kind string }{
+	{"amq.direct", Direct},
+	{"amq.fanout", Fanout},
+	{"amq.topic", Topic},
+	{"amq.headers", Headers},
+	{"amq.match", Headers},
+}
+
+func isBuiltIn(exchange Name) bool { return strings.HasPrefix(exchange.Name, ReservedPrefix) }
+
 // Exchange returns an exchange, or nil.
 func (t Topology) Exchange(n Name) *Exchange {
-	builtIn := func(kind string) *Exchange { return &Exchange{Name: n, Type: kind, Durable: true} }
-	switch n.Name {
-	case "", "amq.direct":
-		return builtIn(Direct)
-	case "amq.fanout":
-		return builtIn(Fanout)
-	case "amq.topic":
-		return builtIn(Topic)
-	case "amq.headers", "amq.match":
-		return builtIn(Headers)
+	if n.Name == "" {
+		return &Exchange{Name: n, Type: Direct, Durable: true}
 	}
-	return at[*Exchange](t, n.key(exchangeKind))
+	if stored := at[*Exchange](t, n.key(exchangeKind)); stored != nil {
+		return stored
+	}
+	for _, e := range builtInExchanges {
+		if e.name == n.Name {
+			return &Exchange{Name: n, Type: e.kind, Durable: true}
+		}
+	}
+	return nil
 }
 
 // Active says whether a consumer gets messages. In a queue with x-single-active-consumer, only the
@@ -206,6 +234,10 @@ func (t Topology) Disown(deleted map[acl.Principal]bool) (changes []Change) {
 		}
 		if b, ok := next.(*Binding); ok && mark(b.Previous) != b.Previous {
 			next = edited(b, func(b *Binding) { b.Previous = mark(b.Previous) })
+		}
+		if _, _, settings, applied := governed(next); mark(applied.Owner) != applied.Owner {
+			applied.Owner = mark(applied.Owner)
+			next = withSettings(next, settings, applied)
 		}
 		if next != e {
 			changes = append(changes, Change{Entry: next})

@@ -1,5 +1,6 @@
 // Package initial creates the topics, queues and schedules that a node's configuration names. It never
 // changes or deletes existing ones, because the files of the nodes differ during a rolling restart.
+// It also loads definitions of RabbitMQ, whose policies replace those of the same name, as they do there.
 package initial
 
 import (

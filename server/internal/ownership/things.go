@@ -20,7 +20,7 @@ import (
 func (r *Rule) Things(q owned.Query, by owner.Owner, rights routing.Rights) (found owned.Things) {
 	for t := range r.things {
 		if q.Matches(&t) && (rights.MayCluster(kmsg.ACLOperationAlter) || isVisible(&t, rights)) {
-			t.Refusal = r.refuseAdoption(&t, by, rights)
+			t.Refusal, t.Entry = r.refuseAdoption(&t, by, rights), routing.WithoutApplied(t.Entry)
 			found = append(found, t)
 		}
 	}
@@ -28,7 +28,7 @@ func (r *Rule) Things(q owned.Query, by owner.Owner, rights routing.Rights) (fou
 }
 
 func isVisible(t *owned.Thing, rights routing.Rights) bool {
-	if t.Kind == owned.Link {
+	if t.Entry != nil {
 		return routing.Visible(t.Entry, rights)
 	}
 	return rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, t.Topic) &&
@@ -47,8 +47,11 @@ func (r *Rule) things(yield func(owned.Thing) bool) {
 		}
 	}
 	for entry := range r.image.Routing.All() {
+		if p, ok := entry.(*routing.Policy); ok && len(p.Links()) > 0 && !yield(r.thingOf(p)) {
+			return
+		}
 		l, ok := routing.LinkOf(entry)
-		if !ok {
+		if !ok || routing.LinkedByPolicy(entry) {
 			continue
 		}
 		t := owned.Thing{Kind: owned.Link, Topic: l.From.Topic(), Entry: entry, Dormant: r.Dormant(l)}
@@ -64,6 +67,18 @@ func (r *Rule) things(yield func(owned.Thing) bool) {
 			return
 		}
 	}
+}
+
+// thingOf returns a policy that has routes. It stands for the links that it gives to its entries.
+func (r *Rule) thingOf(p *routing.Policy) owned.Thing {
+	t := owned.Thing{
+		Kind: owned.Policy, Group: p.Name.VHost, Name: p.Name.Name, Entry: p,
+		Owner: p.Owner.User.Name, Deleted: p.Owner.Deleted,
+	}
+	for _, l := range p.Links() {
+		t.Topic, t.Dormant = l.To.Topic(), cmp.Or(t.Dormant, r.Dormant(l))
+	}
+	return t
 }
 
 // thingsOf returns the holds, the route and the schedules of a group. It leaves out the holds for which
@@ -104,7 +119,7 @@ func (r *Rule) thingsOf(group string) (all []owned.Thing) {
 func (r *Rule) refuseAdoption(t *owned.Thing, by owner.Owner, rights routing.Rights) string {
 	var refused *Refusal
 	switch {
-	case t.Kind == owned.Link:
+	case t.Entry != nil:
 		return routing.RefuseAdoption(t.Entry, rights)
 	case !rights.May(alterConfigs, kmsg.ACLResourceTypeGroup, t.Group):
 		return fmt.Sprintf("it needs %s on group %s", alterConfigs, t.Group)

@@ -65,10 +65,11 @@ func (l *DeadLetters) route(
 		return refused
 	}
 	record, dropped := m.Record(route), "no binding matches"
+	own, _ := routing.LinkOf(q)
 	byPriority := map[string]batch.Record{} // queues share their records
 	for _, queue := range route.Queues {
 		t := image.TopicsByName[name.Sibling(queue).Topic()]
-		switch link := (routing.Link{From: q.Name, To: name.Sibling(queue), Owner: q.Owner}); {
+		switch link := (routing.Link{From: q.Name, To: name.Sibling(queue), Owner: own.Owner}); {
 		case t == nil:
 		case name.Name == "" && !l.Allows(link):
 			route.Dormant = &link

@@ -19,6 +19,9 @@ func PrintDeclaration(w io.Writer, kind string, d *operator.Declaration) {
 	if len(d.Policy) > 0 {
 		fmt.Fprintf(w, "policy: %s\n", operator.Arguments(d.Policy))
 	}
+	for _, line := range d.Notes() {
+		fmt.Fprintln(w, line)
+	}
 }
 
 // PrintBindings prints a table of bindings.

@@ -66,7 +66,8 @@ func parseText(name, text string) (string, error) {
 		if !strings.HasPrefix(text, "~") || !cli.FileExists(filepath.Join(text, "metadata")) {
 			text = cli.WithHome(text)
 		}
-	case "tls-cert", "tls-key", "tls-client-ca", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "oauth-jwks":
+	case "tls-cert", "tls-key", "tls-client-ca", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "oauth-jwks",
+		"amqp-definitions":
 		text = cli.WithHome(text)
 	case "tls-client-auth", "peer-tls":
 		text = strings.ToLower(text)

@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"strings"
+
 	"balsa/internal/human"
 	"balsa/protocol"
 )
@@ -9,11 +11,15 @@ import (
 // program may still declare the rest of the route. Every broker reports all of its problems.
 func (e *examination) judgeRouting() (found []finding) {
 	var worst protocol.RoutingHealth
+	var ignored, harmless []string
 	for _, c := range e.checkups() {
 		if c.health == nil || c.health.Routing == nil {
 			continue
 		}
 		h := c.health.Routing
+		if len(h.Ignored)+len(h.Harmless) > len(ignored)+len(harmless) {
+			ignored, harmless = h.Ignored, h.Harmless
+		}
 		if h.Blocked > 0 {
 			found = append(found, faultf("free disk space on the nodes of their queues; see `balsa cluster status`",
 				"node %d has blocked %s, because a disk is full",
@@ -34,6 +40,13 @@ func (e *examination) judgeRouting() (found []finding) {
 	if worst.More > 0 {
 		found = append(found, warningf("mend those above, and run `balsa doctor` again",
 			"more routes are broken: %d", worst.More))
+	}
+	for _, text := range ignored {
+		found = append(found, warningf("make sure that your programs work without it; see docs/amqp.md",
+			"%s has an effect in RabbitMQ, and none here", text))
+	}
+	if len(harmless) > 0 {
+		found = append(found, finding{Status: isFine, Text: "ignored without harm: " + strings.Join(harmless, ", ")})
 	}
 	if len(found) == 0 {
 		return nil

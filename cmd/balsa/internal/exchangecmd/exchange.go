@@ -1,5 +1,5 @@
-// Package exchangecmd has the commands `balsa exchange` and `balsa import`. They parse flags and
-// print results; the rules are in the packages routing and rabbitmq.
+// Package exchangecmd has the commands `balsa exchange`, `balsa policy` and `balsa import`. They
+// parse flags and print results; the rules are in the packages routing and rabbitmq.
 package exchangecmd
 
 import (
@@ -112,6 +112,9 @@ func (s *session) do(ctx context.Context, verb routing.Verb, entry routing.Entry
 	hint := ""
 	if results[0].Code == amqp.NotFound {
 		hint = "`balsa exchange list` shows the exchanges, and `balsa topic list` the queues and streams"
+	}
+	if results[0].Code == amqp.NotImplemented || strings.Contains(results[0].Text, "unknown kind of entry") {
+		hint = "it works when all nodes have this release"
 	}
 	return cli.Failf(hint, "%s", results[0].Text)
 }

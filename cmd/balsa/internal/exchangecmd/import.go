@@ -14,7 +14,7 @@ import (
 
 // Import is `balsa import`.
 type Import struct {
-	RabbitMQ rabbitMQCmd `cmd:"" name:"rabbitmq" help:"Create the exchanges, queues and bindings of a RabbitMQ."`
+	RabbitMQ rabbitMQCmd `cmd:"" name:"rabbitmq" help:"Take over the definitions of a RabbitMQ."`
 }
 
 type rabbitMQCmd struct {
@@ -29,11 +29,11 @@ type rabbitMQCmd struct {
 func (c *rabbitMQCmd) Help() string {
 	return "The file comes from `rabbitmqctl export_definitions` or the management UI. " + `It has no messages.
 The export of a single virtual host goes to --vhost, or else to the one that it names, or else to /.
-rabbitmqctl does not export the flag "internal" of exchanges; the management UI does.
+rabbitmqctl does not export internal exchanges; the management UI does.
 
-Each queue and exchange gets the settings of its policy and its operator policy. Everything that balsa
-lacks is named. The command can be repeated: it deletes no exchange, queue or binding, and replaces the
-settings from policies. The exit code is 1 if the cluster refuses something.`
+The command creates exchanges, queues, bindings and policies. It names everything that it leaves out,
+such as the temporary queues of connected clients. It can be repeated: it deletes nothing, and replaces
+policies of the same name. The exit code is 1 if the cluster refuses something.`
 }
 
 // Run imports the file.
@@ -73,7 +73,7 @@ func (c *rabbitMQCmd) read(std *cli.Streams) (*rabbitmq.Plan, error) {
 		defer func() { _ = file.Close() }()
 		input = file
 	}
-	return rabbitmq.Read(cli.NewTextReader(input), string(c.VHost))
+	return rabbitmq.Read(input, rabbitmq.Options{VHost: string(c.VHost)})
 }
 
 func printResult(std *cli.Streams, r *rabbitmq.Result) {
@@ -83,6 +83,9 @@ func printResult(std *cli.Streams, r *rabbitmq.Result) {
 	}
 	fmt.Fprintf(std.Out, "%s %s, %s and %s (%d new)\n", verb, human.Plural(r.Exchanges, "exchange"),
 		human.Plural(r.Queues, "queue"), human.Plural(r.Bindings, "binding"), r.New)
+	if r.Policies > 0 {
+		fmt.Fprintf(std.Out, "policies: %d\n", r.Policies)
+	}
 	printEach := func(label string, lines []string) {
 		for _, line := range lines {
 			fmt.Fprintf(std.Out, "%s: %s\n", label, line)

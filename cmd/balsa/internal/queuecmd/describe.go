@@ -75,6 +75,7 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.JSON() {
 		return cli.PrintJSON(std.Out, d)
 	}
+	d.AMQP.AmendVisibility(&d.Setup)
 	d.print(std.Out)
 	return nil
 }

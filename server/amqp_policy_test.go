@@ -1,0 +1,63 @@
+package server
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"balsa/internal/amqp"
+	"balsa/internal/platform"
+	"balsa/server/config"
+	"balsa/test/harness"
+	"balsa/test/harness/amqpclient"
+)
+
+func definitionsFile(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "definitions.json")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// All nodes load the file at once. Its policy holds for a queue that a client declares later.
+func TestAMQPDefinitionsAtStart(t *testing.T) {
+	file := definitionsFile(t, "\ufeff"+`{
+		"policies": [{"name": "p", "pattern": "(?<!parked)$", "definition": {"dead-letter-exchange": "failed"}}],
+		"exchanges": [{"name": "failed", "type": "fanout"}], "queues": [{"name": "parked"}],
+		"bindings": [{"source": "failed", "destination": "parked"}]}`)
+	ports, err := harness.FreePorts(3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	nodes := make([]*Server, len(ports))
+	for i := range nodes {
+		c := configWithAMQP(t)
+		c.NodeID, c.AMQPDefinitions = int32(i+1), file
+		for j, port := range ports {
+			c.Peers = append(c.Peers, config.Peer{ID: int32(j + 1), Address: fmt.Sprint("127.0.0.1:", port)})
+		}
+		nodes[i], _ = launch(t, platform.OS(), c)
+	}
+	<-nodes[2].Ready()
+	n := connectAMQP(t, nodes[2])
+	n.Do(&amqp.QueueDeclare{Queue: "parked", Passive: true}, &amqp.QueueDeclare{Queue: "later"})
+	if err := n.Publish(amqpclient.Message{Key: "later", Body: "rejected"}); err != nil {
+		t.Fatal(err)
+	}
+	n.Send(1, &amqp.BasicReject{Tag: n.Do(&amqp.BasicGet{Queue: "later"}).Method.(*amqp.BasicGetOK).Tag})
+	n.Do(&amqp.BasicConsume{Queue: "parked"})
+	n.wantDelivery("rejected")
+}
+
+func TestMalformedDefinitionsStopTheStart(t *testing.T) {
+	c := configWithAMQP(t)
+	c.AMQPDefinitions = definitionsFile(t, "{\n,")
+	if _, err := New(c, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "line 2") {
+		t.Errorf("got %v", err)
+	}
+}
