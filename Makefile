@@ -154,7 +154,7 @@ clients: build ## run real Kafka clients in six languages against three nodes
 sqs: build ## run boto3, the AWS SDKs for JavaScript and Java, and Celery against three nodes
 	test/sqs/run.sh $(if $(CI),--strict)
 
-amqp: build ## run six clients of RabbitMQ against three nodes
+amqp: build ## run eight clients of RabbitMQ against three nodes
 	test/amqp/clients/run.sh $(if $(CI),--strict)
 
 rabbitmq: $(filter $(CURDIR)/.bin/%,$(RABBITMQ)) ## check the transcripts of AMQP with a real RabbitMQ (needs micromamba)

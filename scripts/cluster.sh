@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A balsa cluster on this machine, for trying and testing. Each node has its own process, data directory and log file.
 #
-#   scripts/cluster.sh up [--nodes N] [--base-port P] [--dir D] [--secure] [--sqs] [--amqp] [-- SERVER FLAGS...]
+#   scripts/cluster.sh up [--nodes N] [--base-port P] [--dir D] [--secure] [--sqs] [--amqp] [--management] [-- SERVER FLAGS...]
 #   scripts/cluster.sh down | status | wipe          stop all nodes | show health | stop all and delete the data
 #   scripts/cluster.sh kill N | stop N | start N     kill -9 | SIGTERM and wait | start again and wait
 #   scripts/cluster.sh add | remove N                one node more, with its share of the partitions | drain, remove and stop one
@@ -11,6 +11,7 @@
 # clients on 127.0.0.1:(P+N) and for the other nodes on 127.0.0.1:(P+100+N). The defaults are 3 nodes, 19090, .cluster.
 # With --sqs, node N also serves clients of Amazon SQS, on 127.0.0.1:(P+200+N). Its admin port is 127.0.0.1:(P+300+N).
 # With --amqp, node N also serves clients of RabbitMQ, on 127.0.0.1:(P+400+N).
+# With --management, it serves the reading half of RabbitMQ's management API, on 127.0.0.1:(P+500+N).
 # With --secure, clients need TLS and a user. Commands of balsa connect as the user admin: `up` keeps its password in the
 # profile cluster-P, and `wipe` deletes it.
 # If the directory has a cluster already, `up` starts it again with the nodes, ports and flags that it had. The binary
@@ -37,6 +38,7 @@ base_port=
 secure=
 sqs=
 amqp=
+management=
 dir=.cluster
 server_flags=()
 while [ $# -gt 0 ]; do
@@ -65,6 +67,10 @@ while [ $# -gt 0 ]; do
 		;;
 	--sqs)
 		sqs=1
+		shift
+		;;
+	--management)
+		management=1
 		shift
 		;;
 	--amqp)
@@ -98,6 +104,7 @@ load() {
 		secure) secure=$value ;;
 		sqs) sqs=$value ;;
 		amqp) amqp=$value ;;
+		management) management=$value ;;
 		flag) server_flags+=("$value") ;;
 		esac
 	done <"$state"
@@ -192,6 +199,7 @@ launch() {
 	others+=(--admin-listen "127.0.0.1:$((base_port + 300 + i))")
 	[ -z "$sqs" ] || others+=(--sqs-listen "127.0.0.1:$((base_port + 200 + i))")
 	[ -z "$amqp" ] || others+=(--amqp-listen "127.0.0.1:$((base_port + 400 + i))")
+	[ -z "$management" ] || others+=(--amqp-management-listen "127.0.0.1:$((base_port + 500 + i))")
 	if [ -n "$secure" ]; then
 		others+=(--secure)
 		BALSA_JOIN_TOKEN=$(token_for "$i") # not an argument, which others on this machine can read
@@ -295,6 +303,7 @@ up() {
 	build
 	{
 		printf '%s\n' "nodes=$nodes" "initial=$initial" "base_port=$base_port" "secure=$secure" "sqs=$sqs" "amqp=$amqp"
+		[ -z "$management" ] || echo "management=$management"
 		for value in ${removed[@]+"${removed[@]}"}; do echo "removed=$value"; done
 		for value in ${server_flags[@]+"${server_flags[@]}"}; do echo "flag=$value"; done
 	} >"$state"

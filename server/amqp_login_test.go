@@ -17,7 +17,7 @@ func secureAMQP(t *testing.T, listener string) (*testFrontEnds, amqpclient.Optio
 	cert, key := ca.Issue(t, testenv.CertOptions{Hosts: []string{"localhost"}})
 	s, logged := runServer(t, listener+"://127.0.0.1:0,tls-client-auth=required", func(c *config.Config) {
 		c.Authorize, c.SuperUsers = true, []string{"User:root"}
-		c.AMQPListen, c.AdminListen = "127.0.0.1:0", config.NoAddress
+		c.AMQPListen, c.AMQPManagementListen, c.AdminListen = "127.0.0.1:0", "127.0.0.1:0", config.NoAddress
 		c.TLSCert = testenv.WritePrivateFile(t, dir, "cert", cert)
 		c.TLSKey = testenv.WritePrivateFile(t, dir, "key", key)
 		c.TLSClientCA = testenv.WritePrivateFile(t, dir, "ca", ca.PEM)

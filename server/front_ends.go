@@ -31,7 +31,8 @@ type frontEnds struct {
 
 	push         *push.Service
 	amqp         *amqpserver.Server
-	amqpListener *clientListener // nil without config.AMQPListen
+	amqpListener *clientListener    // nil without config.AMQPListen
+	management   *httpserver.Server // nil without config.AMQPManagementListen
 
 	certificates map[tlsfiles.Files]*tlsfiles.Store // listeners with the same files share them
 

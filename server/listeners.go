@@ -135,6 +135,7 @@ func (s *Server) serveClients() {
 	if l := s.frontEnds.amqpListener; l != nil {
 		s.accept(l)
 	}
+	s.frontEnds.management.Serve(func(err error) { s.frontEnds.fail(fmt.Errorf("serve the management API: %w", err)) })
 	s.frontEnds.sqs.Serve(func(err error) { s.frontEnds.fail(fmt.Errorf("serve SQS clients: %w", err)) })
 }
 

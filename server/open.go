@@ -65,6 +65,9 @@ func (s *Server) open() error {
 	if err := s.openAMQP(); err != nil {
 		return err
 	}
+	if err := s.openManagement(); err != nil {
+		return err
+	}
 	return s.openAdmin()
 }
 

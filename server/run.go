@@ -110,6 +110,9 @@ func (s *Server) Run(ctx context.Context) error {
 	if err := s.frontEnds.admin.Shutdown(grace); err != nil {
 		s.logger.Warn("closed connections of the admin port without an answer", "err", err)
 	}
+	if err := s.frontEnds.management.Shutdown(grace); err != nil {
+		s.logger.Warn("closed connections of the management API without an answer", "err", err)
+	}
 	stop()
 	wg.Wait()
 	err = errors.Join(err, foreign, s.prepareRejoin(refusal), s.Close())

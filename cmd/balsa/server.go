@@ -39,6 +39,7 @@ type serverCmd struct {
 	Advertise        string `group:"Settings" placeholder:"HOST:PORT" help:"Address that clients are told to use (default: --listen)."`
 	SQSListen        string `group:"Settings" name:"sqs-listen" placeholder:"HOST:PORT" help:"Address for clients of Amazon SQS, such as localhost:9324 (default: none)."`
 	AMQPListen       string `group:"Settings" name:"amqp-listen" placeholder:"HOST:PORT" help:"Address for clients of RabbitMQ (AMQP 0-9-1), such as localhost:5672 (default: none)."`
+	AMQPManagement   string `group:"Settings" name:"amqp-management-listen" placeholder:"HOST:PORT" help:"Address for the reading half of RabbitMQ's management API, such as localhost:15672 (default: none)."`
 	AdminListen      string `group:"Settings" placeholder:"HOST:PORT" help:"Address for probes, metrics and administrators, or none (default localhost:9292, if that is free)."`
 	Listeners        string `group:"Settings" placeholder:"NAME://HOST:PORT,..." help:"Several addresses for clients, in place of --listen; options follow, such as protocol=SASL_SSL and advertise=HOST:PORT."`
 	TLSCert          string `group:"Settings" name:"tls-cert" placeholder:"FILE" help:"Certificate chain in PEM: clients connect with TLS."`
@@ -290,7 +291,7 @@ func startError(cfg config.Config, err error) error {
 		hint = "see docs/archive.md"
 	case errors.Is(err, syscall.EADDRINUSE):
 		hint = "another process listens there, maybe another balsa; choose another address with " +
-			"--listen, --peer-listen, --sqs-listen, --amqp-listen or --admin-listen"
+			"--listen, --peer-listen, --sqs-listen, --amqp-listen, --amqp-management-listen or --admin-listen"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		hint = "this machine does not have that address; use --listen 0.0.0.0:PORT with --advertise HOST:PORT"
 	case foreign && (errors.Is(err, os.ErrPermission) || errors.Is(err, os.ErrNotExist)):

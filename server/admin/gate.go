@@ -74,20 +74,41 @@ func (g *Gate) guard(needs kmsg.ACLOperation, page http.Handler) http.Handler {
 	})
 }
 
-// admit returns an error, and its status, if the user of a request may not run an operation.
-func (g *Gate) admit(r *http.Request, needs kmsg.ACLOperation) (status int, err error) {
-	caller := access.Caller{Principal: acl.Anonymous, Host: "/" + httpserver.ClientHost(r), ClientID: "admin"}
+func stranger(r *http.Request) access.Caller {
+	return access.Caller{Principal: acl.Anonymous, Host: "/" + httpserver.ClientHost(r), ClientID: "admin"}
+}
+
+// Identify returns the user of a request, or an error and its status. It needs a password unless the
+// gate is Open.
+func (g *Gate) Identify(r *http.Request) (caller access.Caller, status int, err error) {
+	caller = stranger(r)
 	name, password, given := r.BasicAuth()
-	if g.Open || !given {
-		return g.admitStranger(r, caller, needs)
+	if g.Open {
+		return caller, 0, nil
 	}
 	if err := httpserver.CheckPasswordPath(r); err != nil {
 		g.Strangers.LoginFailed(caller, "basic", name, "password without TLS")
-		return http.StatusForbidden, err
+		return caller, http.StatusForbidden, err
+	}
+	if !given {
+		return caller, http.StatusUnauthorized, errNoLogin
 	}
 	if caller.Principal, err = g.Login(r.Context(), caller, name, password); err != nil {
 		timers.Sleep(r.Context(), refusalDelay)
-		return http.StatusUnauthorized, errPassword
+		return caller, http.StatusUnauthorized, errPassword
+	}
+	return caller, 0, nil
+}
+
+// admit returns an error, and its status, if the user of a request may not run an operation.
+func (g *Gate) admit(r *http.Request, needs kmsg.ACLOperation) (status int, err error) {
+	name, _, given := r.BasicAuth()
+	if g.Open || !given {
+		return g.admitStranger(r, stranger(r), needs)
+	}
+	caller, status, err := g.Identify(r)
+	if err != nil {
+		return status, err
 	}
 	if !access.NewRights(caller, g.authorizer()).MayCluster(needs) {
 		g.Audit.Refused(caller, r.Pattern, access.Refusal{Operation: needs, Type: kmsg.ACLResourceTypeCluster}.String())

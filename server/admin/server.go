@@ -22,7 +22,9 @@ type Config struct {
 	Metrics http.Handler
 	Gate    Gate
 	// Root answers all paths that have no page here. Nil: a list of the pages.
-	Root   http.Handler
+	Root http.Handler
+	// Only answers all paths, in place of the pages above. May be nil.
+	Only   http.Handler
 	Logger *slog.Logger
 }
 
@@ -43,9 +45,13 @@ func New(c Config) *httpserver.Server {
 	// There is no WriteTimeout, because a profile takes as long as it is asked to, and pages may wait
 	// for news.
 	server := &http.Server{
-		Handler: pages(&c), TLSConfig: c.TLS, ReadHeaderTimeout: headerTime, IdleTimeout: idleTime, MaxHeaderBytes: maxHeaderBytes,
-		BaseContext: func(net.Listener) context.Context { return running },
-		ErrorLog:    slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
+		Handler: c.Only, TLSConfig: c.TLS, ReadHeaderTimeout: headerTime, IdleTimeout: idleTime,
+		MaxHeaderBytes: maxHeaderBytes,
+		BaseContext:    func(net.Listener) context.Context { return running },
+		ErrorLog:       slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
+	}
+	if c.Only == nil {
+		server.Handler = pages(&c)
 	}
 	server.RegisterOnShutdown(stop)
 	sockets := slices.Clone(c.Sockets)

@@ -19,6 +19,9 @@ func (c *Config) Validate() error {
 	c.validateListeners(&v)
 	c.validatePeers(&v)
 	c.validateRegistry(&v)
+	if c.AMQPManagementListen != "" {
+		v.address("amqp-management-listen", c.AMQPManagementListen, 0)
+	}
 	if c.AMQPListen != "" {
 		v.address("amqp-listen", c.AMQPListen, 0)
 	}

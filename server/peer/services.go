@@ -54,6 +54,7 @@ const (
 	RecoveryStep = 45 // takes one step of it
 
 	Traffic = 46 // reads the counts of a broker's AMQP clients by exchange and by queue
+	Census  = 47 // reads a broker's state and the lengths of its queues, for RabbitMQ's management API
 
 	Credit = 50 // gives a partition's leader the credit of a consumer
 	Push   = 51 // pushes records to a consumer's broker
@@ -116,6 +117,7 @@ var services = [...]rules{
 	RecoveryStep: {"RecoveryStep", 10 * time.Minute, lists, fenced},
 
 	Traffic: {"Traffic", time.Second, small, liveProcess},
+	Census:  {"Census", time.Second, lists, liveProcess},
 
 	Credit: {"Credit", 10 * time.Second, lists, liveProcess},
 	Push:   {"Push", 30 * time.Second, whole, liveProcess},
@@ -127,7 +129,8 @@ var services = [...]rules{
 func MayRelay(number uint8) bool {
 	switch number % enveloped {
 	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
-		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders, Traffic, Credit, Push, Lease:
+		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders, Traffic, Census,
+		Credit, Push, Lease:
 		return true
 	}
 	return false

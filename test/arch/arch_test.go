@@ -44,7 +44,7 @@ var only = []struct {
 			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
 			"server/internal/remote", "server/internal/amqpserver", "internal/rules/routing",
 			"internal/rules/nodestate", "server/internal/initial",
-			"internal/rules/acquired", "server/internal/push",
+			"internal/rules/acquired", "server/internal/push", "server/internal/amqpserver/management",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
@@ -81,7 +81,7 @@ var only = []struct {
 		"balsa/server/access",
 		[]string{
 			"server", "server/admin", "server/gateway", "server/handler", "server/sqs", "server/console",
-			"server/internal/amqpserver", "server/internal/push",
+			"server/internal/amqpserver", "server/internal/push", "server/internal/amqpserver/management",
 		},
 		"requests are allowed or refused in the front ends, not behind them",
 	},

@@ -150,6 +150,8 @@ func TestChartPorts(t *testing.T) {
 		"{}": "[9092 9292] [9092 9292 9192]",
 		"{settings: {sqs-listen: '0.0.0.0:9324'}}": "[9092 9292 9324] [9092 9292 9324 9192]",
 		"{settings: {amqp-listen: ':5672'}}":       "[9092 9292 5672] [9092 9292 5672 9192]",
+
+		"{settings: {amqp-management-listen: ':15672'}}": "[9092 9292 15672] [9092 9292 15672 9192]",
 	} {
 		objects := render(t, values)
 		offered := objects["StatefulSet"][0].Spec.Template.Spec.Containers[0].Ports

@@ -33,6 +33,8 @@ var frontEnds = map[string]struct{ in, out, setup string }{
 	"amqp-listen":  {"amqp", "amqp", "amqp"},
 	"admin-listen": {in: "console", setup: "console"}, // the console is no worker
 	"peer-listen":  {},                                // only nodes connect
+
+	"amqp-management-listen": {}, // it only reads numbers
 }
 
 func TestComplete(t *testing.T) {

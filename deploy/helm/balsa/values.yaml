@@ -20,7 +20,7 @@ storage:
   className: "" # the cluster's default
 
 # Settings of the server, see docs/configuration.md. For example log-retention-ms: 3d
-# With sqs-listen: ":9324" or amqp-listen: ":5672" the services have that port too.
+# With sqs-listen: ":9324", amqp-listen: ":5672" or amqp-management-listen: ":15672" the services have that port too.
 settings: {}
 
 # With settings.secure=true a node needs a token to join: `balsa cluster invite` on the first one prints it. It ends after

@@ -9,7 +9,7 @@ import (
 )
 
 // tally has the numbers of an exchange or a queue. traffic.go names the positions.
-type tally [6]int64
+type tally [7]int64
 
 // meter counts with no timer: the first message of a period closes the period before it.
 type meter struct {

@@ -165,7 +165,7 @@ func (ch *channel) forward(p *publishing) {
 		}
 		c.beginSending(p.bytes)
 		p.pending++
-		p.copies++
+		s.traffic.countCopy(p, t)
 		s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, routing.WithPriority(record, level), queue})
 	}
 	p.answered()

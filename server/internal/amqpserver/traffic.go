@@ -31,6 +31,7 @@ const (
 	gotNoAck
 	redelivered
 	acknowledged
+	published
 )
 
 // queueKey names a queue as its receipts do. A new queue with the same name has another key.
@@ -89,6 +90,12 @@ func (t *traffic) countPublish(p *publishing) {
 	t.exchanges.add(routing.Name{VHost: p.channel.conn.vhost, Name: p.Exchange}, time.Now(), n)
 }
 
+// countCopy counts a published message that is on its way to a queue.
+func (t *traffic) countCopy(p *publishing, to *cluster.Topic) {
+	p.copies++
+	t.queues.add(keyOf(to), time.Now(), tally{published: 1})
+}
+
 // countDelivery counts a message that goes to a consumer, or else answers basic.get.
 func (t *traffic) countDelivery(d *delivery, toConsumer, noAck bool) {
 	var n tally
@@ -120,8 +127,9 @@ func (d *delivery) queueKey() queueKey {
 	return queueKey{r.Topic, r.TopicID}
 }
 
-// QueueCounts counts what clients of AMQP have taken from a queue.
+// QueueCounts counts what clients of AMQP have sent to a queue, and taken from it.
 type QueueCounts struct {
+	Published                 routing.Count
 	Delivered, DeliveredNoAck routing.Count // to consumers
 	Got, GotNoAck             routing.Count // by basic.get
 	Redelivered, Acknowledged routing.Count
@@ -131,7 +139,7 @@ type QueueCounts struct {
 type Traffic struct {
 	routing.Traffic
 
-	Queues map[string]QueueCounts // by topic, without those that had no delivery
+	Queues map[string]QueueCounts // by topic, without those that had no message
 }
 
 // Traffic asks all nodes for their counts. It takes a second if a node hangs.
@@ -164,7 +172,7 @@ func (s *Server) Traffic(ctx context.Context) Traffic {
 	for key, r := range sum.queues {
 		if key.in(image) {
 			t.Queues[key.topic] = QueueCounts{
-				r[delivered], r[deliveredNoAck], r[got], r[gotNoAck], r[redelivered], r[acknowledged],
+				r[published], r[delivered], r[deliveredNoAck], r[got], r[gotNoAck], r[redelivered], r[acknowledged],
 			}
 		}
 	}

@@ -11,6 +11,7 @@ case $client in
 pika) exec "$python" "$here/python/pika_client.py" "$@" ;;
 aio-pika) exec "$python" "$here/python/aio_pika_client.py" "$@" ;;
 celery | celery-quorum) CLIENT=$client exec "$python" "$here/python/celery_client.py" "$@" ;;
+nameko) exec "$python" -W ignore "$here/python/nameko_client.py" "$@" ;;
 amqplib) NODE_PATH=$cache/node/node_modules exec node "$here/node/client.cjs" "$@" ;;
 go) exec "${CLIENTS_BUILD:?run.sh sets it}/go-client" "$@" ;;
 spring)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Lets unmodified clients of RabbitMQ use balsa (README.md): all parts, or those named.
-#   run.sh [--strict] [pika|aio-pika|amqplib|go|spring|celery|celery-quorum|upstream|mixed|kill[=CLIENT,...]]...
-#   run.sh --addresses HOST:PORT,... [--sqs URL] [--control PROGRAM] [--rabbitmq] [PART]...
+#   run.sh [--strict] [pika|aio-pika|amqplib|go|spring|celery|celery-quorum|nameko|flower|upstream|mixed|kill[=CLIENT,...]]...
+#   run.sh --addresses HOST:PORT,... [--sqs URL] [--management URL] [--control PROGRAM] [--rabbitmq] [PART]...
 #   run.sh --install      only installs and builds the clients
 # Without --addresses it starts three nodes on private ports and ends them. A part whose clients cannot be
 # installed is skipped with the reason; --strict counts that as a failure.
@@ -10,17 +10,18 @@ set -uo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../../.." && pwd)
 readonly here root
-readonly all=(pika aio-pika amqplib go spring celery celery-quorum upstream mixed kill)
+readonly all=(pika aio-pika amqplib go spring celery celery-quorum nameko flower upstream mixed kill)
 readonly client_timeout=400
 readonly base_port=${BALSA_CLIENTS_PORT:-30090}
 unset BALSA_CLIENTS_PORT # the server takes every BALSA_ variable for a setting of its own
 readonly cache=${XDG_CACHE_HOME:-$HOME/.cache}/balsa-amqp-clients
 
-addresses=() sqs='' control='' brokers='' expected=$here/go/expected-failures.txt strict=0 install=0 parts=()
+addresses=() sqs='' management='' control='' brokers='' expected=$here/go/expected-failures.txt strict=0 install=0 parts=()
 while (($#)); do
   case $1 in
   --addresses) IFS=, read -ra addresses <<<"${2:?--addresses needs host:port}"; shift ;;
   --sqs) sqs=${2:?--sqs needs http://host:port}; shift ;;
+  --management) management=${2:?--management needs http://host:port}; shift ;;
   --control) control=${2:?--control needs a program}; shift ;;
   --rabbitmq) expected=/dev/null ;;
   --strict) strict=1 ;;
@@ -41,9 +42,10 @@ source "$root/test/clients/lib.sh"
 export CLIENTS_CACHE=$cache CLIENTS_BUILD=$tmp PYTHONPYCACHEPREFIX=$cache/bytecode
 
 start_cluster() {
-  cluster_up --amqp --sqs --base-port "$base_port"
+  cluster_up --amqp --management --sqs --base-port "$base_port"
   for node in 1 2 3; do addresses+=("127.0.0.1:$((base_port + 400 + node))"); done
   brokers=127.0.0.1:$((base_port + 1)) sqs=http://127.0.0.1:$((base_port + 202)) control=$tmp/control
+  management=http://127.0.0.1:$((base_port + 503))
   printf '#!/usr/bin/env bash\nexec %q "$@" --dir %q\n' "$root/scripts/cluster.sh" "$tmp/cluster" >"$control"
   chmod +x "$control"
 }
@@ -96,11 +98,15 @@ script() { prepare python && record "$1" "$cache/python/bin/python" "$here/pytho
 
 run_client() {
   case $1 in
-  pika | aio-pika | celery | celery-quorum) check "$1" python ;;
+  pika | aio-pika | celery | celery-quorum | nameko) check "$1" python ;;
   amqplib) check "$1" node ;;
   go) check "$1" go ;;
   spring) check "$1" java ;;
   upstream) prepare upstream && script upstream "$expected" ;;
+  flower)
+    [[ $management ]] || skip "--addresses needs --management for this part" || return
+    prepare python && record flower "$cache/python/bin/python" "$here/python/flower_client.py" "$management" "${addresses[@]}"
+    ;;
   mixed)
     [[ $sqs ]] || skip "--addresses needs --sqs for this part" || return
     script mixed "$sqs"

@@ -39,6 +39,11 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- get (.Values.settings | default dict) "sqs-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
 {{- end }}
 
+{{- /* The port of RabbitMQ's management API; empty if it is not served. */ -}}
+{{- define "balsa.managementPort" -}}
+{{- get (.Values.settings | default dict) "amqp-management-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
+{{- end }}
+
 {{- /* The port for clients of RabbitMQ; empty if they are not served. */ -}}
 {{- define "balsa.amqpPort" -}}
 {{- get (.Values.settings | default dict) "amqp-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
@@ -53,6 +58,9 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- end }}
 {{- with include "balsa.amqpPort" . }}
 - {name: amqp, port: {{ . }}, targetPort: amqp}
+{{- end }}
+{{- with include "balsa.managementPort" . }}
+- {name: management, port: {{ . }}, targetPort: management}
 {{- end }}
 {{- end }}
 

@@ -115,6 +115,9 @@ spec:
         {{- with include "balsa.amqpPort" $ }}
         - {name: amqp, containerPort: {{ . }}}
         {{- end }}
+        {{- with include "balsa.managementPort" $ }}
+        - {name: management, containerPort: {{ . }}}
+        {{- end }}
         {{- if ne (toString $.Values.awaitReplicas) "false" }}
         # An upgrade goes on when this node has caught up. A restart would not shorten that, so it may take a week.
         startupProbe:
