@@ -50,7 +50,7 @@ func TestAMQPLostLock(t *testing.T) {
 		_, err := n.Reply()
 		wantReplyCode(t, err, amqp.ConnectionForced)
 	})
-	t.Run("a renewal closes the connection", func(t *testing.T) {
+	t.Run("the reset closes the connection", func(t *testing.T) {
 		n := holdMessage(t, s, "held")
 		endLocks(t, s, "held")
 		_, err := n.Reply()

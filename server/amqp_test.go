@@ -109,12 +109,13 @@ func TestAMQPAutoDeleteAfterFailover(t *testing.T) {
 
 func TestAMQPClientClosesItsSocketFirst(t *testing.T) {
 	t.Parallel()
-	s, _ := launch(t, platform.OS(), configWithAMQP(t))
+	s, stop := launch(t, platform.OS(), configWithAMQP(t))
 	<-s.Ready()
 	c, begun := amqpclient.Connect(t, amqpclient.Options{Address: s.AMQPAddr()}), time.Now()
 	if _, err := c.CallOn(0, &amqp.ConnectionClose{}); err != nil {
 		t.Fatal(err)
 	}
+	go stop()
 	if _, err := c.Reply(); !errors.Is(err, io.EOF) || time.Since(begun) < time.Second {
 		t.Errorf("got %v after %v, want EOF after a second at the earliest", err, time.Since(begun))
 	}

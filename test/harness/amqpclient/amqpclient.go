@@ -32,6 +32,7 @@ type Options struct {
 	User, Password string
 	Mechanism      string // default: PLAIN
 	TLS            *tls.Config
+	Product        string
 	Heartbeat      uint16 // in seconds
 }
 
@@ -113,8 +114,9 @@ func Open(t testing.TB, socket net.Conn, o Options) (*Conn, error) {
 	c := &Conn{t: t, socket: socket, frames: amqp.Reader{Source: socket, Limit: FrameMax}}
 	t.Cleanup(c.Drop)
 	login := &amqp.ConnectionStartOK{
-		Properties: amqp.Table{}.With("capabilities", amqp.Table{}.With("connection.blocked", true)),
-		Mechanism:  cmp.Or(o.Mechanism, "PLAIN"), Response: "\x00" + o.User + "\x00" + o.Password,
+		Properties: amqp.Table{}.With("capabilities", amqp.Table{}.With("connection.blocked", true)).
+			With("product", o.Product),
+		Mechanism: cmp.Or(o.Mechanism, "PLAIN"), Response: "\x00" + o.User + "\x00" + o.Password,
 	}
 	tuning := amqp.Tuning{ChannelMax: channelMax, FrameMax: FrameMax, Heartbeat: o.Heartbeat}
 	tune := amqp.AppendMethod(nil, 0, &amqp.ConnectionTuneOK{Tuning: tuning})
