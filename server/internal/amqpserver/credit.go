@@ -75,17 +75,15 @@ func (ch *channel) placeInLine(s *push.Session) int {
 func (c *consumer) noteTurn(s *push.Session, offered, taken int, short bool) {
 	ch := c.channel
 	at := ch.placeInLine(s)
-	if at >= 0 && offered > 0 && taken == 0 {
-		return // it keeps its place
-	}
 	if at >= 0 {
+		defer ch.refreshLine(s)
+		if offered > 0 && taken == 0 {
+			return // it keeps its place
+		}
 		ch.line = slices.Delete(ch.line, at, at+1)
 	}
 	if offered > 0 && (short || slices.ContainsFunc(ch.line, c.sharesCredit)) {
 		ch.line = append(ch.line, inLine{c, s})
-	}
-	if at >= 0 {
-		ch.refreshLine(s)
 	}
 }
 

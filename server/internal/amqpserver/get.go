@@ -29,8 +29,9 @@ type getter struct {
 	asked    *push.Session // nil: none
 	answered chan struct{} // closed when it has answered
 	got      *gotten
-	needs    int   // bytes of output that a refused message has lacked
-	err      error // the last one of the session
+	needs    int         // bytes of output that a refused message has lacked
+	refused  *amqp.Error // the limit on unacknowledged messages
+	err      error       // the last one of the session
 }
 
 var _ push.Consumer = (*getter)(nil)
@@ -132,13 +133,13 @@ func (g *getter) askAll() (got *gotten, refused *amqp.Error) {
 			return nil, refused
 		}
 		var unanswered error
-		g.needs = 0
+		g.needs, g.refused = 0, nil
 		for range g.sessions {
 			s := g.sessions[g.next%len(g.sessions)]
 			g.next++
 			got, err := g.ask(s)
-			if got != nil || g.needs > 0 {
-				return got, nil
+			if got != nil || g.needs > 0 || g.refused != nil {
+				return got, g.refused
 			}
 			if err != nil && g.refusal(s, err) != nil {
 				return nil, g.refusal(s, err)
@@ -201,8 +202,11 @@ func (g *getter) Deliver(from *push.Session, messages []push.Message) (taken int
 		return 0
 	}
 	m := &messages[0]
-	if !conn.hasOutputRoom(len(m.Value)) || conn.take(unackedBytes) != nil {
+	if !conn.hasOutputRoom(len(m.Value)) {
 		g.needs = len(m.Value) + 1
+		return 0
+	}
+	if g.refused = conn.take(unackedBytes); g.refused != nil {
 		return 0
 	}
 	rules := g.currentRules()

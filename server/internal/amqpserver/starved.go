@@ -13,6 +13,7 @@ import (
 func (c *consumer) starve(bytes int) {
 	s := c.channel.server
 	c.needs = bytes + 1
+	c.channel.refreshLine(nil) // others may wait behind it
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.starved = append(s.starved, c); len(s.starved) == 1 {

@@ -4,9 +4,11 @@ import (
 	"time"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/push"
 )
 
 const (
@@ -90,14 +92,17 @@ func hasEnded(image *cluster.Image, p routing.Process) bool {
 func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops []routing.Operation) {
 	w.silent.beginSweep()
 	w.unused.beginSweep()
-	gone := func(h routing.Holder, urgent bool) bool {
+	gone := func(h routing.Holder, single bool) bool {
 		switch ended := hasEnded(image, h.Process); {
 		case h.Process == w.own:
 			return !w.holds(h)
 		case !controls || !ended && w.alive(raft.NodeID(h.Process.Node)):
 			return false
-		default:
-			refused := urgent && w.refuses(raft.NodeID(h.Process.Node))
+		case single && image.Feature(cluster.FeatureQueue) < queueing.MarksLevel:
+			// Release 0.4 has no leases, so its locks must end before the successor begins.
+			return w.silent.elapsed(h.Process, now) >= push.PolledLock
+		default: // a successor waits for the messages, so a refused connection is proof enough
+			refused := single && w.refuses(raft.NodeID(h.Process.Node))
 			return w.silent.elapsed(h.Process, now) >= deadAfter || ended || refused
 		}
 	}
@@ -109,8 +114,7 @@ func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops [
 		}
 	}
 	for c := range t.Consumers() {
-		// The successor of a single active consumer waits, so a refused connection is proof enough.
-		if gone(c.ID, true) && (gone(c.ID, false) || t.Queue(c.Queue.Topic()).SingleActive()) {
+		if gone(c.ID, t.Queue(c.Queue.Topic()).SingleActive()) {
 			ops = append(ops, routing.Operation{Verb: routing.Delete, Entry: c})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -25,7 +26,7 @@ func TestSweep(t *testing.T) {
 	for name, c := range map[string]struct {
 		exclusive, consumer routing.Holder
 		arguments           amqp.Table
-		follower            bool
+		follower, upgrading bool
 		want                time.Duration
 	}{
 		"an open connection":            {exclusive: own, want: never},
@@ -37,10 +38,14 @@ func TestSweep(t *testing.T) {
 		"a single active consumer":      {consumer: silent, arguments: single, want: deadAfter},
 		"one on a killed node":          {consumer: killed, arguments: single},
 		"another on a killed node":      {consumer: killed, want: deadAfter},
+		"one during an upgrade":         {consumer: killed, arguments: single, upgrading: true, want: 15 * time.Second},
 		"an unused queue":               {arguments: expiring, want: 11 * time.Second},
 		"a consumed queue":              {consumer: remote, arguments: expiring, want: never},
 	} {
 		image := cluster.NewImage()
+		if !c.upgrading {
+			image.Features = map[string]int16{cluster.FeatureQueue: queueing.MarksLevel}
+		}
 		for node := range raft.NodeID(4) {
 			image.Brokers[node] = cluster.Broker{Incarnation: [16]byte{1}}
 		}

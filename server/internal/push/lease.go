@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// LeaseTime is how long a lease lasts without a renewal.
-	LeaseTime = 10 * time.Second
-	// deadLeaseTime replaces LeaseTime if the process has a successor, or its host refuses connections.
+	// leaseTime is how long a lease lasts without a renewal.
+	leaseTime = 10 * time.Second
+	// deadLeaseTime replaces leaseTime if the process has a successor, or its host refuses connections.
 	// It is not 0, because a firewall can refuse them too, and a third node then relays the renewals.
 	deadLeaseTime = time.Second
 	// lockTime is the lock of pushed records. The leader extends it while their session is attached. So
@@ -96,19 +96,22 @@ func (s *Service) seemsDead(p process) bool {
 	return p != s.process && (s.Refuses(p.node) || processOf(p.node, s.Image().Brokers[p.node].Incarnation) != p)
 }
 
-// expireLeases counts one tick, and releases the records of the leases that end.
-func (s *Service) expireLeases() {
+// expireLeases counts one tick, and returns the leases that end with it.
+func (s *Service) expireLeases() map[*lease]process {
 	ended := map[*lease]process{}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	for p, l := range s.leases {
-		if l.silence += tickInterval; l.silence > LeaseTime || l.silence > deadLeaseTime && s.seemsDead(p) {
+		l.silence += tickInterval
+		if !l.ended && (l.silence > leaseTime || l.silence > deadLeaseTime && s.seemsDead(p)) {
 			l.ended, ended[l] = true, p
 		}
 	}
-	s.mu.Unlock()
-	if len(ended) == 0 {
-		return
-	}
+	return ended
+}
+
+// endLeases drops the recipients of ended leases, and releases their records.
+func (s *Service) endLeases(ended map[*lease]process) {
 	for _, p := range s.allPushers() {
 		p.dropIf(func(r *recipient) bool { _, gone := ended[r.lease]; return gone })
 	}
@@ -144,7 +147,7 @@ func (s *Service) leaseOf(member string, since time.Time) (ended, doubtful bool)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.leases[p]
-	if l == nil && s.seemsDead(p) {
+	if p.node == s.process.node && p != s.process { // this process is its successor
 		return true, false
 	}
 	if l == nil { // an earlier leader has pushed the records, so the process gets time to find this one

@@ -20,7 +20,8 @@ import (
 // Release 0.4 neither pushes nor knows leases. While such a node leads the partition, as in a rolling
 // upgrade, the session polls it and renews short locks.
 const (
-	polledLock = 15 * time.Second
+	// PolledLock is the lock that release 0.4 takes for a delivery.
+	PolledLock = 15 * time.Second
 	pollRound  = 3 * time.Second
 )
 
@@ -39,7 +40,7 @@ func (s *Session) pollOldLeader(leader raft.NodeID) error {
 	for l := range s.held {
 		receipts = append(receipts, s.Receipt(l))
 	}
-	s.unlocked(func() { s.Queues.Settle(ctx, queue.Renew, polledLock, receipts...) }) // a lost lock fails its ack
+	s.unlocked(func() { s.Queues.Settle(ctx, queue.Renew, PolledLock, receipts...) }) // a lost lock fails its ack
 	for closing := s.closing; ctx.Err() == nil && s.closing == closing && (!closing || len(s.held) > 0); {
 		if d := s.demand(); d.Messages > 0 {
 			if err := s.poll(ctx, leader, d); err != nil {
@@ -66,7 +67,7 @@ func (s *Session) poll(round context.Context, leader raft.NodeID, d Demand) (err
 	if end, _ := round.Deadline(); !d.Once {
 		req.MaxWaitMillis = timers.WaitMillis(max(time.Until(end), 0))
 	}
-	protocol.SetMillisTag(&req.UnknownTags, protocol.TagVisibility, polledLock)
+	protocol.SetMillisTag(&req.UnknownTags, protocol.TagVisibility, PolledLock)
 	req.Topics = []kmsg.ShareFetchRequestTopic{{
 		TopicID: s.Topic.ID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: s.Partition}},
 	}}

@@ -20,18 +20,19 @@ const moment = 100 * time.Millisecond
 
 func TestPush(t *testing.T) {
 	for name, test := range map[string]func(*world){
-		"turns and priorities":          (*world).turnsAndPriorities,
-		"equal blocks":                  (*world).equalBlocks,
-		"idle consumers":                (*world).idleConsumers,
-		"a refusal is no delivery":      (*world).refusal,
-		"locks last as long as a lease": (*world).longHold,
-		"a hung node":                   (*world).hungNode,
-		"a killed node":                 (*world).killedNode,
-		"a successor of a hung node":    (*world).successorOfHungNode,
-		"a successor of a live node":    (*world).successorOfLiveNode,
-		"rights and quotas":             (*world).rightsAndQuotas,
-		"an abandoned message":          (*world).abandoned,
-		"closing":                       (*world).closing,
+		"turns and priorities":            (*world).turnsAndPriorities,
+		"equal blocks":                    (*world).equalBlocks,
+		"idle consumers":                  (*world).idleConsumers,
+		"a refusal is no delivery":        (*world).refusal,
+		"locks last as long as a lease":   (*world).longHold,
+		"a hung node":                     (*world).hungNode,
+		"a killed node":                   (*world).killedNode,
+		"a successor of a hung node":      (*world).successorOfHungNode,
+		"a successor of an idle consumer": (*world).successorOfIdleConsumer,
+		"a successor of a live node":      (*world).successorOfLiveNode,
+		"rights and quotas":               (*world).rightsAndQuotas,
+		"an abandoned message":            (*world).abandoned,
+		"closing":                         (*world).closing,
 	} {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { test(newWorld(t)) }) })
 	}
@@ -54,7 +55,7 @@ func (w *world) equalBlocks() {
 	w.produce(messages)
 	time.Sleep(time.Second)
 	for _, c := range clients {
-		if c.Lock(); len(c.got) < messages/3*9/10 {
+		if c.Lock(); len(c.got) < messages/3-1 {
 			w.Errorf("one of three consumers has got %d of %d messages", len(c.got), messages)
 		}
 		c.Unlock()
@@ -114,7 +115,7 @@ func (w *world) holdAndCutOff() *client {
 
 func (w *world) hungNode() {
 	holder, other := w.holdAndCutOff(), w.consume(3, 1, Profile{})
-	time.Sleep(LeaseTime - time.Second)
+	time.Sleep(leaseTime - time.Second)
 	other.want()
 	time.Sleep(2 * time.Second)
 	other.want("0/2")
@@ -140,8 +141,18 @@ func (w *world) successorOfHungNode() {
 	w.produce(1)
 	time.Sleep(moment)
 	successor := w.consume(3, 5, Profile{Successor: true})
-	time.Sleep(LeaseTime + time.Second)
+	time.Sleep(leaseTime + time.Second)
 	successor.want("0/2", "1/1")
+}
+
+func (w *world) successorOfIdleConsumer() {
+	w.consume(2, 5, Profile{})
+	w.cutOff(2)
+	time.Sleep(moment)
+	successor := w.consume(3, 5, Profile{Successor: true})
+	w.produce(3)
+	time.Sleep(leaseTime + time.Second)
+	successor.want("0/2", "1/2", "2/2")
 }
 
 func (w *world) successorOfLiveNode() {
@@ -200,7 +211,7 @@ func (w *world) closing() {
 	other.Lock()
 	other.session.Close()
 	other.Unlock()
-	time.Sleep(2 * LeaseTime)
+	time.Sleep(2 * leaseTime)
 	for id, n := range w.nodes {
 		if n.inUse() || len(n.allPushers()) > 0 {
 			w.Errorf("node %d still has a session, a lease or a pusher", id)

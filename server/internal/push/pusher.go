@@ -1,6 +1,7 @@
 package push
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -223,8 +224,8 @@ func (p *pusher) acquire(r *recipient, args delivery.AcquireArgs) *delivery.Deli
 	return nil
 }
 
-// holdBackSuccessors pauses each recipient with Profile.Successor until all other holders have renewed
-// their leases, or lost their records. The caller holds p.mu.
+// holdBackSuccessors pauses each recipient with Profile.Successor until all other holders, and all
+// recipients that may become one, have renewed their leases or lost them. The caller holds p.mu.
 func (p *pusher) holdBackSuccessors(now time.Time) {
 	for _, r := range p.recipients {
 		if !r.Successor || r.succeeded || r.credit() == 0 && r.ask == 0 {
@@ -233,7 +234,13 @@ func (p *pusher) holdBackSuccessors(now time.Time) {
 		if r.activeSince.IsZero() {
 			r.activeSince = now
 		}
-		waits := false
+		waits := slices.ContainsFunc(p.recipients, func(other *recipient) bool {
+			if other == r || other.credit() == 0 && other.pending == 0 {
+				return false
+			}
+			ended, doubtful := p.service.leaseOf(other.member, r.activeSince)
+			return ended || doubtful
+		})
 		p.engine.ReleaseHolders(func(group, member string) bool {
 			ended, doubtful := p.service.leaseOf(member, r.activeSince)
 			waits = waits || doubtful && group == p.group && member != r.member

@@ -107,7 +107,7 @@ func (p *pusher) send(r *recipient, o outgoing) {
 
 	var decisions []*delivery.Decision
 	p.lock()
-	if unsendable != nil && !r.removed {
+	if (unsendable != nil || answer.stale) && !r.removed { // drop returns its records
 		r.queue = slices.Insert(r.queue, 0, o)
 	}
 	if err == nil && !answer.stale && !r.removed {

@@ -4,7 +4,7 @@ import "time"
 
 // Recipients get their turns round-robin, and a turn is one record, as in RabbitMQ. But each turn costs
 // an entry in the log and a call. So while a partition is busy, the recipients get the available records
-// in equal blocks, and the next block waits until the last one has arrived.
+// in rounds of equal blocks. A round begins when some recipient has got all its earlier records.
 
 // busyRate is the number of records a second from which a partition is busy.
 const busyRate = 256
@@ -54,7 +54,8 @@ func (t *rotation) choose(all []*recipient, now time.Time) (c choice) {
 			c.peers++
 		}
 		c.credit += int64(credit)
-		free := r.pending == 0 || !t.busy() && r.pendingBytes < maxParcelBytes
+		due := !t.busy() || t.block > 0 && r.turn <= t.roundAfter
+		free := r.pending == 0 || due && r.pendingBytes < maxParcelBytes
 		if free && r.Priority == highest && (c.recipient == nil || r.turn < c.turn) {
 			c.recipient = r
 		}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/cluster"
@@ -82,24 +83,24 @@ const (
 
 // Run keeps the leases until ctx ends. Then all sessions and pushes end.
 func (s *Service) Run(ctx context.Context) {
+	// Sweeps may wait for a slow disk, which must not delay the renewals.
+	var sweeps sync.WaitGroup
+	defer sweeps.Wait()
 	defer s.end()
-	sweeps := time.NewTicker(sweepInterval)
-	defer sweeps.Stop()
-	var tick <-chan time.Time
+	sweeps.Go(func() { timers.Every(ctx, sweepInterval, s.sweep) })
 	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-sweeps.C:
-			s.sweep()
-		case <-s.needed:
-		case <-tick:
-			tick = nil
-			s.followLeaders()
-			s.expireLeases()
+		if !s.inUse() {
+			select {
+			case <-s.needed:
+			case <-ctx.Done():
+			}
 		}
-		if tick == nil && s.inUse() {
-			tick = time.After(tickInterval)
+		if !timers.Sleep(ctx, tickInterval) {
+			return
+		}
+		s.followLeaders()
+		if ended := s.expireLeases(); len(ended) > 0 {
+			sweeps.Go(func() { s.endLeases(ended) })
 		}
 	}
 }
