@@ -237,7 +237,18 @@ func (l *commandLine) ask(ctx context.Context, parent string) []string {
 		return slices.Sorted(maps.Keys(users))
 	case "queue":
 		queues, _ := queue.New(client).Names(ctx)
-		return queues
+		vhost := l.given["vhost"]
+		if vhost == "" {
+			return queues
+		}
+		var own []string
+		names := cluster.Operator(client).QueueNames(ctx, queues...)
+		for _, topic := range queues {
+			if n := names.Of(topic); n.VHost == vhost {
+				own = append(own, n.Name)
+			}
+		}
+		return own
 	case "exchange":
 		topology, _ := routing.Describe(ctx, client.Request)
 		var exchanges []string

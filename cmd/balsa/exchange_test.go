@@ -55,7 +55,7 @@ func TestExchangeNamesStayText(t *testing.T) {
 	out := k.must("", "exchange", "create", name, "--vhost", name) +
 		k.must("", "exchange", "bind", name, "--vhost", name, "--exchange", name, "--key", name) +
 		k.must("", "exchange", "describe", name, "--vhost", name) + k.must("", "exchange", "list")
-	if strings.Contains(out, "\x1b") || !utf8.ValidString(out) || strings.Count(out, "\n") != 8 {
+	if strings.Contains(out, "\x1b") || !utf8.ValidString(out) || strings.Count(out, "\n") != 9 {
 		t.Errorf("output: %q", out)
 	}
 	k.try("", "exchange", "describe", "a\x1b[2J\n\xfe", "--vhost", name).fails("no exchange")
@@ -86,13 +86,32 @@ func TestImportRabbitMQ(t *testing.T) {
 	}
 	s.says("", "queue create shop--billing --if-not-exists --max-in-flight 500", "changed max-in-flight", "!dead")
 	s.says("", "queue describe shop--billing", "x-max-length=10\n", "exchange failed")
-	s.says("", "queue peek billing", "commands know queue 'billing' in vhost 'shop' as shop--billing")
+	s.says("", "queue peek billing", "there is a queue 'billing' in vhost 'shop': use --vhost shop")
 
 	const faulty = `{"exchanges":[{"name":"orders","type":"direct"}], "bindings":[{"source":"e","destination":"good"}],
 		"queues":[{"name":"bad","arguments":{"x-message-ttl":"5"}},{"name":"good"}]}`
 	s.run(faulty, "import", "rabbitmq", "-", "--vhost", "shop", "--dry-run")
 	s.run(faulty, "import", "rabbitmq", "-", "--vhost", "shop", "-o", "json")
 	golden(t, "import", varying.ReplaceAllString(s.text.String(), "…"))
+}
+
+func TestQueuesByTheirOwnNames(t *testing.T) {
+	t.Parallel()
+	s := &transcript{kafka: newBalsa(t)}
+	s.must(`{"queues":[{"vhost":"/dokus","name":"dokus.dlq"},{"name":"mail:out"},{"name":"a--b"},{"name":"plain"}]}`,
+		"import", "rabbitmq", "-")
+	const topic = "_dokus--dokus.dlq---69cf3e9694e7deca"
+	s.says("", "queue send dokus.dlq one --vhost /dokus", "sent 1 message to dokus.dlq in vhost /dokus")
+	s.says("", "queue --vhost /dokus peek dokus.dlq", "one")
+	s.says("", "queue peek "+topic, "one")
+	s.says("", "queue describe dokus.dlq --vhost /dokus", "queue dokus.dlq in vhost /dokus (topic "+topic+")")
+	s.says("", "queue stats --vhost /dokus", "dokus.dlq  /dokus", "!plain")
+	s.says("", "queue stats -o json", `"queue": "`+topic, `"amqp_name": "dokus.dlq"`, `"vhost": "/dokus"`)
+	s.says("", "topic list", "for AMQP dokus.dlq in vhost /dokus")
+	s.commands("queue list", "queue list --vhost /", "queue send mail:out two", "queue pause a--b --vhost /",
+		"queue stats dokus.dlq", "queue stats dokus.dlq --vhost shop", "queue stats mail:in",
+		"queue purge dokus.dlq --vhost /dokus --execute", "queue delete dokus.dlq --vhost /dokus")
+	golden(t, "own_names", varying.ReplaceAllString(s.text.String(), "…"))
 }
 
 func TestPolicies(t *testing.T) {

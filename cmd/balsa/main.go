@@ -117,5 +117,6 @@ func run(ctx context.Context, args []string, std *cli.Streams) (code cli.ExitCod
 		daemon.WarnOfMisspeltVariables(guarded, os.Environ())
 		warnOfCapitalM(guarded, command, args)
 	}
+	command.BindTo(queuecmd.ResolveNames(ctx, command), (*context.Context)(nil))
 	return cli.Report(std.Err, command.Run())
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/client/operator"
 	"balsa/protocol/queue"
 )
 
@@ -20,6 +21,7 @@ const moveStep = 2 * time.Second
 // action is a page that asks before it changes messages, and then shows the progress if there are
 // many.
 type action struct {
+	Names   operator.QueueNames // of Queues
 	Queue   queueStats
 	Dead    bool // it is about dead letters
 	Single  bool // it is about one message
@@ -104,8 +106,8 @@ func (v *visit) showMove(status int, a *action) error {
 		return err
 	}
 	a.Queues = slices.DeleteFunc(withoutLetters(names), func(name string) bool { return name == a.Queue.Queue })
-	a.Single = v.r.Form.Has("open")
-	v.show(status, "action", "queues", "Move messages of "+a.Queue.Queue, a)
+	a.Single, a.Names = v.r.Form.Has("open"), v.ops.QueueNames(v.r.Context(), a.Queues...)
+	v.show(status, "action", "queues", "Move messages of "+a.Queue.Label(), a)
 	return nil
 }
 

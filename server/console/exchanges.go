@@ -53,6 +53,7 @@ func (v *visit) exchanges() error {
 	if err != nil {
 		return err
 	}
+	topology = v.ops.WithTraffic(v.r.Context(), topology)
 	page := &exchangesPage{Find: typed(v.r.URL.Query(), "find")}
 	names := slices.DeleteFunc(topology.ExchangeNames(), func(n routing.Name) bool {
 		return !hasText(n.VHost+"\n"+n.Name, page.Find)
@@ -71,7 +72,7 @@ func (v *visit) describeExchange() error {
 		return err
 	}
 	name := routing.Name{VHost: v.r.FormValue("vhost"), Name: v.r.FormValue("name")}
-	e := topology.DescribeExchange(name)
+	e := v.ops.WithTraffic(v.r.Context(), topology).DescribeExchange(name)
 	if e == nil {
 		return &plainError{
 			http.StatusNotFound, "There is no " + safetext.Line(name.AsExchange()),
@@ -94,6 +95,6 @@ func (v *visit) queueBindings() (err error) {
 	if page.Routing != nil {
 		page.bindingList = v.bindingList(page.Routing.Bindings)
 	}
-	v.show(http.StatusOK, "bindings", "queues", "Bindings of "+page.Queue.Queue, page)
+	v.show(http.StatusOK, "bindings", "queues", "Bindings of "+page.Queue.Label(), page)
 	return nil
 }

@@ -40,6 +40,8 @@ func TestExchanges(t *testing.T) {
 	for path, want := range map[string]string{
 		"/exchanges":                  exchange,
 		exchange:                      `href="/queues/shop--jobs"`,
+		"/queues?find=vhost+shop":     ">jobs in vhost shop</a>",
+		"/queues/shop--jobs/pause":    ">jobs in vhost shop</a>",
 		"/queues/shop--jobs/bindings": "*.paid",
 		"/queues/shop--jobs/settings": "exchange failed",
 		"/queues/shop--jobs/dead":     "Dead letters go to exchange failed",

@@ -26,6 +26,7 @@ const (
 // draft is a message in a form. toField writes its key, its value and its headers as text. Each
 // header has a line of its own: NAME: VALUE.
 type draft struct {
+	Label                      string // of a queue; empty: Topic
 	Topic, Key, Value, Headers string
 	Tombstone                  bool     // it has no value
 	Copied                     string   // the message that it began as
@@ -213,8 +214,8 @@ func (v *visit) composeForQueue() error {
 		return err
 	}
 	d := v.offerSchemas(newDraft(name).forQueue())
-	d.Sent = v.r.URL.Query().Has("sent")
-	v.show(http.StatusOK, "produce", "queues", "Send to "+name, d)
+	d.Sent, d.Label = v.r.URL.Query().Has("sent"), v.queueLabel(name)
+	v.show(http.StatusOK, "produce", "queues", "Send to "+d.Label, d)
 	return nil
 }
 

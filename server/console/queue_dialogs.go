@@ -94,7 +94,8 @@ func (v *visit) deleteQueue() error {
 	}
 	back, loss := queueURL(name, "", "", nil), operator.QueueLoss(ctx, v.cluster.Queues, name, false)
 	d := &dialog{
-		Section: "queues", Subject: link{name, back}, Title: "Delete", Button: "Delete the queue", Danger: true, Back: back,
+		Section: "queues", Subject: link{v.queueLabel(name), back}, Back: back,
+		Title: "Delete", Button: "Delete the queue", Danger: true,
 		Question: "Delete " + cmp.Or(loss, "the empty queue "+name) + "?",
 		Text:     "It cannot be brought back. Groups that read nothing else are deleted with it.",
 		State:    topicState(t, loss),

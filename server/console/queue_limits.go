@@ -91,7 +91,8 @@ func (v *visit) changeLimit() error {
 	}
 	back := queueURL(name, "/limits", limit.Group, nil)
 	d := &dialog{
-		Section: "queues", Subject: link{name, back}, Title: "Limit of each key", Button: "Save", Back: back, Fields: limitFields(limit),
+		Section: "queues", Subject: link{v.queueLabel(name), back}, Back: back,
+		Title: "Limit of each key", Button: "Save", Fields: limitFields(limit),
 		Text: "A change applies at once. With 0 in flight the messages wait.",
 	}
 	switch {

@@ -110,10 +110,10 @@ func (v *visit) queue(tab string) error {
 		stats.Activity = v.activities(stats.Stats)[0]
 	}
 	if page.Problem != nil {
-		v.show(page.Problem.Status, "queue", "queues", stats.Queue, page)
+		v.show(page.Problem.Status, "queue", "queues", stats.Label(), page)
 		return nil
 	}
-	v.answer(part, "queue", "queues", stats.Queue, page)
+	v.answer(part, "queue", "queues", stats.Label(), page)
 	return nil
 }
 

@@ -41,7 +41,7 @@ func (v *visit) askAboutPause(d *dialog, change pauseChange) error {
 		return err
 	}
 	back := queueURL(name, "", group, nil)
-	d.Section, d.Subject, d.Back = "queues", link{name, back}, back
+	d.Section, d.Subject, d.Back = "queues", link{v.queueLabel(name), back}, back
 	if len(stats) > 1 {
 		d.Fields = []field{{Name: "only", Label: "Only for group " + group, Kind: "checkbox"}}
 	}

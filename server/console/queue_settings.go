@@ -45,7 +45,7 @@ func (v *visit) queueSettings() error {
 	page, err := v.readSettings()
 	if err == nil {
 		page.routing.AmendVisibility(&page.Setup) // not in the form, which changes that of other clients
-		v.show(http.StatusOK, "settings", "queues", "Settings of "+page.Queue.Queue, page)
+		v.show(http.StatusOK, "settings", "queues", "Settings of "+page.Queue.Label(), page)
 	}
 	return err
 }
@@ -63,7 +63,7 @@ func (v *visit) changeSettings() error {
 	}
 	back := page.Queue.Page("/settings")
 	d := &dialog{
-		Section: "queues", Subject: link{page.Queue.Queue, back}, Title: "Change settings", Button: "Save", Back: back,
+		Section: "queues", Subject: link{page.Queue.Label(), back}, Title: "Change settings", Button: "Save", Back: back,
 		Text: "A change applies at once. An empty field returns to its default.",
 	}
 	if len(page.Groups) > 1 {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"balsa/internal/client/operator"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -27,7 +28,12 @@ type queueStats struct {
 	queue.Stats
 
 	Activity queueActivity // only on the pages that show it
+
+	names operator.QueueNames
 }
+
+// Label returns the queue's own name, with its virtual host if that is not the default one.
+func (s queueStats) Label() string { return safetext.Line(s.names.Label(s.Queue)) }
 
 // Oldest returns the age of the oldest message; negative: there is none.
 func (s queueStats) Oldest() time.Duration {
@@ -87,7 +93,10 @@ func (v *visit) queues() error {
 		return err
 	}
 	page := &queuesPage{Find: typed(v.r.URL.Query(), "find"), Refresh: v.r.URL.RequestURI()}
-	names = slices.DeleteFunc(withoutLetters(names), func(name string) bool { return !hasText(name, page.Find) })
+	own := v.ops.QueueNames(ctx, names...)
+	names = slices.DeleteFunc(withoutLetters(names), func(name string) bool {
+		return !hasText(name+"\n"+own.Label(name), page.Find)
+	})
 	names, page.Pages = pageOf(names, v.r.URL)
 	if len(names) > 0 {
 		stats, err := v.cluster.Queues.Stats(ctx, names...)
@@ -95,7 +104,7 @@ func (v *visit) queues() error {
 			return err
 		}
 		for i, a := range v.activities(stats...) {
-			page.Queues = append(page.Queues, queueStats{stats[i], a})
+			page.Queues = append(page.Queues, queueStats{stats[i], a, own})
 		}
 	}
 	v.answer(v.wanted("queues"), "queues", "queues", "Queues", page)
@@ -119,6 +128,11 @@ type queueHead struct {
 	Queue   queueStats
 	Groups  []string
 	Current string // the tab
+}
+
+// queueLabel is queueStats.Label for a page without numbers.
+func (v *visit) queueLabel(topic string) string {
+	return safetext.Line(v.ops.QueueNames(v.r.Context(), topic).Label(topic))
 }
 
 // queueStats returns the numbers of the queue in the path.
@@ -148,7 +162,7 @@ func (v *visit) queueHead(name, tab string) (queueHead, error) {
 			"Add one with: balsa queue create " + name + " --if-not-exists " + safetext.Flag("--group", cmp.Or(group, name)),
 		}
 	}
-	return queueHead{queueStats{Stats: all[i]}, groups, tab}, nil
+	return queueHead{queueStats{Stats: all[i], names: v.ops.QueueNames(ctx, name)}, groups, tab}, nil
 }
 
 // purgeable returns how many messages a purge deletes; negative: unknown.

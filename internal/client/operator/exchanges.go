@@ -23,6 +23,7 @@ type Topology struct {
 
 	queues  []string          // sorted; nil if all bound topics are declared queues
 	dormant map[string]string // see dormantBindings
+	traffic *routing.Traffic  // nil: unknown
 }
 
 // Topology reads the topology. The error is routing.ErrUnsupported if the brokers have none.
@@ -41,6 +42,14 @@ func (c *Cluster) Topology(ctx context.Context, queues *queue.Queues) (t Topolog
 		}
 	}
 	return t, err
+}
+
+// WithTraffic adds the counts of the exchanges. They stay unknown unless every node tells them.
+func (c *Cluster) WithTraffic(ctx context.Context, t Topology) Topology {
+	if traffic, err := routing.DescribeTraffic(ctx, c.Client.Request); err == nil && len(traffic.Silent) == 0 {
+		t.traffic = &traffic
+	}
+	return t
 }
 
 // AlterTopology is routing.Do. It names a broker, because franz-go otherwise splits the request, and
@@ -91,9 +100,28 @@ func (d Declaration) Notes() (lines []string) {
 type Exchange struct {
 	Declaration
 
-	Type     string    `json:"type"`
-	ACLTopic string    `json:"acl_topic"` // the name by which ACLs refer to it
-	Bindings []Binding `json:"bindings"`  // from this exchange
+	Type     string           `json:"type"`
+	ACLTopic string           `json:"acl_topic"` // the name by which ACLs refer to it
+	Bindings []Binding        `json:"bindings"`  // from this exchange
+	Traffic  *ExchangeTraffic `json:"traffic"`   // nil: unknown
+}
+
+// ExchangeTraffic counts the messages that clients have published to an exchange. The totals begin
+// at each node's start, and the rates cover routing.RatePeriod.
+type ExchangeTraffic struct {
+	In         float64 `json:"in_per_second"`
+	Out        float64 `json:"out_per_second"` // copies for queues
+	Published  int64   `json:"published"`
+	Unroutable int64   `json:"unroutable"`
+	Returned   int64   `json:"returned"` // of Unroutable; the others were dropped
+}
+
+func (t Topology) trafficOf(n routing.Name) *ExchangeTraffic {
+	if t.traffic == nil {
+		return nil
+	}
+	c := t.traffic.Exchanges[n]
+	return &ExchangeTraffic{c.In.Rate(), c.Out.Rate(), c.In.Total, c.Unroutable().Total, c.Returned.Total}
 }
 
 // Binding describes a binding.
@@ -108,13 +136,20 @@ type Binding struct {
 	Dormant     string     `json:"dormant,omitempty"` // why it routes nothing
 }
 
-// ExchangeNames returns the declared exchanges, and the built-in ones that have bindings, in order.
+// ExchangeNames returns the declared exchanges, and the built-in ones that have bindings or traffic.
 func (t Topology) ExchangeNames() (names []routing.Name) {
 	for e := range t.Exchanges() {
 		names = append(names, e.Name)
 	}
 	for b := range t.Bindings() {
 		names = append(names, b.Source)
+	}
+	if t.traffic != nil {
+		for n := range t.traffic.Exchanges {
+			if t.Exchange(n) != nil {
+				names = append(names, n)
+			}
+		}
 	}
 	slices.SortFunc(names, func(a, b routing.Name) int {
 		return cmp.Or(strings.Compare(a.VHost, b.VHost), strings.Compare(a.Name, b.Name))
@@ -132,6 +167,7 @@ func (t Topology) DescribeExchange(n routing.Name) *Exchange {
 	return &Exchange{
 		Declaration: Declaration{n.VHost, n.Name, set, e.Arguments, e.Policy, e.Applied.Policy, "", t.Ignored(e)},
 		Type:        e.Type, ACLTopic: n.Topic(), Bindings: t.describeBindings(slices.Collect(t.BindingsFrom(n))),
+		Traffic: t.trafficOf(n),
 	}
 }
 
@@ -196,7 +232,7 @@ func (c *Cluster) QueueRouting(ctx context.Context, topic string) (*QueueRouting
 		return nil, fmt.Errorf("read the bindings of %s: %w", topic, err)
 	}
 	dormant, err := c.dormantBindings(ctx)
-	return Topology{all, []string{topic}, dormant}.describeQueue(topic), err
+	return Topology{Topology: all, queues: []string{topic}, dormant: dormant}.describeQueue(topic), err
 }
 
 func (t Topology) describeQueue(topic string) *QueueRouting {

@@ -55,6 +55,20 @@ func (n Name) Topic() string {
 	return topic[:min(len(topic), maxTopicName-len(suffix))] + suffix
 }
 
+// TopicPrefix returns the beginning of all topics of a virtual host. It is empty for DefaultVHost.
+func TopicPrefix(vhost string) string {
+	topic := Name{VHost: vhost}.Topic()
+	return topic[:strings.LastIndex(topic, hashSeparator)]
+}
+
+// IsDerived says whether a topic can belong to a queue with another name.
+func IsDerived(topic string) bool { return strings.Contains(topic, vhostSeparator) }
+
+// IsTopicName says whether a name has the length and the characters of a topic's.
+func IsTopicName(name string) bool {
+	return len(name) <= maxTopicName && !strings.ContainsFunc(name, isIllegal)
+}
+
 // isPlain says whether a name can stand in a topic's name as it is. Kafka's internal topics begin
 // with two underscores.
 func isPlain(name string) bool {

@@ -35,7 +35,7 @@ func (s State) lacksForPolicy(
 	if p.routes() && !verb.deletes() {
 		needed = append(needed, May(kmsg.ACLOperationRead, all))
 	}
-	prefix := all.Topic()[:strings.LastIndex(all.Topic(), hashSeparator)]
+	prefix := TopicPrefix(all.VHost)
 	names := []string{all.Topic()}
 	if s.Denied != nil {
 		names = append(names, s.Denied(prefix)...)

@@ -23,7 +23,8 @@ type description struct {
 
 // Run shows the exchange, and the bindings to it and from it.
 func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	return withSession(ctx, &c.Connection, func(_ context.Context, s *session) error {
+	return withSession(ctx, &c.Connection, func(ctx context.Context, s *session) error {
+		s.Topology = s.cluster.WithTraffic(ctx, s.Topology)
 		d := description{s.DescribeExchange(c.name()), s.BindingsToExchange(c.name())}
 		if d.Exchange == nil {
 			return noExchange(c.name())
@@ -32,6 +33,12 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return cli.PrintJSON(std.Out, d)
 		}
 		cli.PrintDeclaration(std.Out, d.Type+" exchange", &d.Declaration)
+		if t := d.Traffic; t != nil {
+			fmt.Fprintf(std.Out, "in %s  out %s  published %d  unroutable %d (%d returned to their publishers)\n",
+				operator.Rate(t.In), operator.Rate(t.Out), t.Published, t.Unroutable, t.Returned)
+		} else {
+			fmt.Fprintln(std.Out, "its rates are unknown, because a node does not tell them")
+		}
 		if d.Name == "" {
 			fmt.Fprintln(std.Out, "it routes each message to the queue that its routing key names")
 			return nil

@@ -17,7 +17,7 @@ import (
 
 type adoptCmd struct {
 	connect.Connection
-	Names []string `arg:"" name:"name" help:"Queues, or topics that a queue subscribes to."`
+	Names []string `arg:"" queue:"" name:"name" help:"Queues, or topics that a queue subscribes to."`
 	Group string   `short:"g" placeholder:"NAME" help:"Group to adopt (default: the one with the queue's name)."`
 }
 

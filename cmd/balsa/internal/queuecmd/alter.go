@@ -19,7 +19,7 @@ const settingsGroup = "Settings"
 type alterCmd struct {
 	connect.Connection
 	cli.Format
-	Name     string       `arg:"" help:"Queue to change."`
+	Name     string       `arg:"" queue:"" help:"Queue to change."`
 	Group    string       `short:"g" placeholder:"NAME" help:"Group to change (default: the queue's own)."`
 	Plan     bool         `help:"Only show what would change."`
 	Settings settingFlags `embed:"" group:"Settings"`

@@ -20,7 +20,7 @@ type chosenMessages struct {
 	connect.Registry
 	cli.Format
 	IDs   []string `arg:"" optional:"" name:"id" help:"Ids of messages, or - for the first word of each line of input."`
-	Queue string   `placeholder:"NAME" help:"Queue of --key, --deduplication-id, or MessageIds of SQS."`
+	Queue string   `queue:"" placeholder:"NAME" help:"Queue of --key, --deduplication-id, or MessageIds of SQS."`
 	Key   string   `xor:"by" placeholder:"KEY" unbounded:"" help:"Choose all messages with this key."`
 	Dedup string   `xor:"by" name:"deduplication-id" placeholder:"ID" unbounded:"" help:"Choose those with this id."`
 	Quiet bool     `short:"q" help:"No summary."`

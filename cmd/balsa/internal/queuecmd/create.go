@@ -23,7 +23,7 @@ import (
 type CreateCmd struct {
 	connect.Connection
 	cli.Format
-	Name          string       `arg:"" help:"Name of the queue, which is that of its topic and its first group."`
+	Name          string       `arg:"" queue:"new" help:"Name of the queue, which is that of its topic and its first group."`
 	Partitions    int32        `short:"p" default:"-1" help:"Number of partitions (default: the broker's num.partitions)."`
 	Replicas      int16        `short:"r" default:"-1" help:"Replicas of each partition (default: the broker's choice)."`
 	Group         []string     `short:"g" placeholder:"NAME" help:"Group that gets every message; several make a fan-out queue (default: one with the queue's name)."`

@@ -15,7 +15,7 @@ import (
 type deleteCmd struct {
 	connect.Connection
 	cli.Confirmation
-	Name        string `arg:"" help:"Queue to delete, with its messages and schedules."`
+	Name        string `arg:"" queue:"" help:"Queue to delete, with its messages and schedules."`
 	DeadLetters bool   `help:"Also delete its dead letters. Without this flag their topic is deleted only if it is empty."`
 	IfExists    bool   `help:"Succeed if the queue is not there."`
 }
@@ -45,16 +45,16 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer cancel()
 	deleted, err := q.Delete(ctx, c.Name, c.DeadLetters)
 	for _, name := range deleted.Queues {
-		fmt.Fprintf(std.Out, "deleted queue %s\n", name)
+		fmt.Fprintf(std.Out, "deleted queue %s\n", q.label(name))
 		if name == c.Name && schedules > 0 {
-			fmt.Fprintf(std.Out, "deleted %s of queue %s\n", human.Plural(schedules, "schedule"), name)
+			fmt.Fprintf(std.Out, "deleted %s of queue %s\n", human.Plural(schedules, "schedule"), q.label(name))
 		}
 	}
 	for _, topic := range deleted.Kept {
 		fmt.Fprintf(std.Err, "its dead letters stay in %s\n", topic)
 	}
 	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok && c.IfExists && missing.Queue == c.Name {
-		fmt.Fprintf(std.Out, "queue %s does not exist\n", c.Name)
+		fmt.Fprintf(std.Out, "queue %s does not exist\n", q.label(c.Name))
 		return nil
 	}
 	return cli.WithDeletionHint(q.explain(ctx, err))

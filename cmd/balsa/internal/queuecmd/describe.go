@@ -3,15 +3,12 @@ package queuecmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
@@ -24,7 +21,7 @@ import (
 type describeCmd struct {
 	connect.Connection
 	cli.Format
-	Name string `arg:"" help:"Queue to describe."`
+	Name string `arg:"" queue:"" help:"Queue to describe."`
 }
 
 // Help is shown below the flags.
@@ -52,9 +49,6 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer done()
 	var d queueDescription
 	if d.Setup, err = q.Setup(ctx, c.Name); err != nil {
-		if errors.Is(err, kerr.InvalidTopicException) {
-			return cli.Failf(q.topicHint(ctx, c.Name), "%w", err)
-		}
 		return q.explain(ctx, err)
 	}
 	if d.Schedules, err = q.Schedules(ctx, c.Name); err != nil && !kafkaerr.IsDenied(err) {
@@ -70,7 +64,7 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	d.Stats = make([]queueStatsRow, len(stats))
 	for i, a := range c.Operator(q.kafka).QueueActivity(ctx, stats) {
-		d.Stats[i] = queueStatsRow{stats[i], a}
+		d.Stats[i] = queueStatsRow{Stats: stats[i], Activity: a}
 	}
 	if c.JSON() {
 		return cli.PrintJSON(std.Out, d)
@@ -81,7 +75,11 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 func (d *queueDescription) print(w io.Writer) {
-	fmt.Fprintf(w, "queue %s: %s, %s each\n", d.Name,
+	title := d.Name
+	if r := d.AMQP; r != nil && r.Declaration != nil && r.Name != d.Name {
+		title = fmt.Sprintf("%s in vhost %s (topic %s)", r.Name, r.VHost, d.Name)
+	}
+	fmt.Fprintf(w, "queue %s: %s, %s each\n", title,
 		human.Plural(int64(d.Partitions), "partition"), human.Plural(int64(d.Replicas), "replica"))
 	for _, s := range d.Schedules {
 		fmt.Fprintf(w, "schedule %s: %s, next tick: %s\n", s.Name, s.Cron, nextTick(&s))

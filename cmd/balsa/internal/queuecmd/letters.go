@@ -17,7 +17,7 @@ type deadLettersCmd struct {
 	connect.Connection
 	connect.Registry
 	letterFilter
-	Name   string `arg:"" help:"Queue whose dead letters to list."`
+	Name   string `arg:"" queue:"" help:"Queue whose dead letters to list."`
 	Max    int    `short:"n" default:"100" placeholder:"N" help:"Show the oldest N (default ${default})."`
 	Errors bool   `help:"Add a column with the worker's last error (default at a terminal)."`
 	Output string `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`

@@ -17,7 +17,7 @@ import (
 type limitCmd struct {
 	connect.Connection
 	cli.Format
-	Name  string  `arg:"" help:"Queue whose limits to show or change."`
+	Name  string  `arg:"" queue:"" help:"Queue whose limits to show or change."`
 	Group string  `short:"g" placeholder:"NAME" help:"Only this group (default: all groups of the queue)."`
 	Key   *string `short:"k" placeholder:"KEY" unbounded:"" help:"Override the limit for this key (default: the limit of all other keys)."`
 	keyLimits

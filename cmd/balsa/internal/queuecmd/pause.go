@@ -20,7 +20,7 @@ import (
 type pauseFlags struct {
 	connect.Connection
 	cli.Format
-	Name  string  `arg:"" help:"Name of the queue."`
+	Name  string  `arg:"" queue:"" help:"Name of the queue."`
 	Group *string `short:"g" placeholder:"NAME" help:"Only this group (default: all groups of the queue)."`
 }
 
@@ -74,7 +74,7 @@ func (c *pauseFlags) run(ctx context.Context, std *cli.Streams, pause bool) erro
 			return err
 		}
 	} else {
-		printPause(std, result, pause)
+		printPause(std, result, q.label(c.Name), pause)
 	}
 	if result.Unconfirmed {
 		fmt.Fprintln(std.Err, "not all leaders have confirmed this yet; "+
@@ -93,17 +93,23 @@ func (c *pauseFlags) run(ctx context.Context, std *cli.Streams, pause bool) erro
 	return q.explain(ctx, err)
 }
 
-func printPause(std *cli.Streams, r queue.PauseResult, pause bool) {
+func printPause(std *cli.Streams, r queue.PauseResult, label string, pause bool) {
+	subject := func(groups []string) string {
+		if len(groups) == 1 && groups[0] == r.Queue {
+			return operator.QueueFor(label, label)
+		}
+		return operator.QueueFor(label, groups...)
+	}
 	done, already := "resumed %s\n", "%s was not paused\n"
 	if pause {
 		done, already = "paused %s\n", "%s was paused already\n"
 	}
 	if len(r.Changed) > 0 {
-		fmt.Fprintf(std.Out, done, operator.QueueFor(r.Queue, r.Changed...))
+		fmt.Fprintf(std.Out, done, subject(r.Changed))
 	}
 	same := slices.DeleteFunc(slices.Clone(r.Groups), func(g string) bool { return slices.Contains(r.Changed, g) })
 	if len(same) > 0 {
-		fmt.Fprintf(std.Out, already, operator.QueueFor(r.Queue, same...))
+		fmt.Fprintf(std.Out, already, subject(same))
 	}
 }
 

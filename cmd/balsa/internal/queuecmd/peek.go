@@ -18,7 +18,7 @@ import (
 type peekCmd struct {
 	connect.Connection
 	connect.Registry
-	Name   string  `arg:"" help:"Queue to look into."`
+	Name   string  `arg:"" queue:"" help:"Queue to look into."`
 	Group  string  `short:"g" placeholder:"NAME" help:"Group whose messages to show (default: the one with the queue's name)."`
 	Max    int     `short:"n" default:"10" placeholder:"N" help:"Show the oldest N messages (default ${default})."`
 	State  string  `placeholder:"STATE" help:"Only messages that are waiting, in-flight or delayed."`

@@ -13,7 +13,7 @@ import (
 type purgeCmd struct {
 	connect.Connection
 	cli.Format
-	Name    string `arg:"" help:"Queue to empty."`
+	Name    string `arg:"" queue:"" help:"Queue to empty."`
 	Execute bool   `short:"y" aliases:"yes" help:"Delete them. Without this flag the command only shows how many there are."`
 }
 
@@ -61,7 +61,7 @@ func (c *purgeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	g.Print(std.Out)
 	if c.Execute {
-		fmt.Fprintf(std.Err, "queue %s: %s deleted\n", c.Name, human.Plural(total, "message"))
+		fmt.Fprintf(std.Err, "queue %s: %s deleted\n", q.label(c.Name), human.Plural(total, "message"))
 		return nil
 	}
 	fmt.Fprintln(std.Err, "nothing deleted yet; add --execute to do it")

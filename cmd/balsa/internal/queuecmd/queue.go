@@ -3,6 +3,7 @@
 package queuecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ import (
 
 // Cmd is `balsa queue`.
 type Cmd struct {
+	VHostFlag
+
 	Create      CreateCmd      `cmd:"" help:"Create a queue, with its groups and dead letters."`
 	Alter       alterCmd       `cmd:"" help:"Change settings of a queue."`
 	List        listCmd        `cmd:"" help:"List queues."`
@@ -55,6 +58,7 @@ type queueClient struct {
 	*queue.Queues
 	kafka   *kgo.Client
 	timeout time.Duration
+	typed   typedNames
 }
 
 func dialQueues(ctx context.Context, c *connect.Connection, opts ...kgo.Opt) (*queueClient, error) {
@@ -62,7 +66,7 @@ func dialQueues(ctx context.Context, c *connect.Connection, opts ...kgo.Opt) (*q
 	if err != nil {
 		return nil, err
 	}
-	q := &queueClient{Queues: queue.New(kafka), kafka: kafka, timeout: c.Timeout}
+	q := &queueClient{Queues: queue.New(kafka), kafka: kafka, timeout: c.Timeout, typed: typedIn(ctx)}
 	q.Patience = min(c.Timeout, human.Day)
 	if err := q.Supported(ctx); err != nil {
 		kafka.Close()
@@ -92,7 +96,11 @@ func (q *queueClient) limited(ctx context.Context) (context.Context, context.Can
 // the command.
 func (q *queueClient) explain(ctx context.Context, err error) error {
 	if missing, ok := errors.AsType[*queue.NotFoundError](err); ok {
-		if hint := q.topicHint(ctx, missing.Queue); hint != "" {
+		hint := q.vhostHint(ctx, q.typed.names.Of(missing.Queue).Name)
+		if typed, ok := q.typed.names[missing.Queue]; ok && typed.Name != missing.Queue {
+			return cli.Failf(cmp.Or(hint, "`balsa queue list` shows the queues of all virtual hosts"),
+				"%s does not exist", typed.AsQueue())
+		} else if hint != "" {
 			return cli.Failf(hint, "%w", err)
 		}
 		names, _ := q.Names(ctx)
@@ -101,7 +109,7 @@ func (q *queueClient) explain(ctx context.Context, err error) error {
 	if none, ok := errors.AsType[*queue.NoDeadLettersError](err); ok {
 		if exchange := q.deadLetterExchange(ctx, none.Queue); exchange != "" {
 			return cli.Failf("`balsa exchange describe` shows its queues; name the one that keeps them",
-				"the dead letters of queue %s go to %s", none.Queue, exchange)
+				"the dead letters of queue %s go to %s", q.label(none.Queue), exchange)
 		}
 	}
 	if hint := queueHint(err); hint != "" {
@@ -110,12 +118,12 @@ func (q *queueClient) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// topicHint names the topic of a queue that has this name only for clients of AMQP, or returns "".
-func (q *queueClient) topicHint(ctx context.Context, name string) string {
+// vhostHint names a virtual host that has a queue of this name, or returns "".
+func (q *queueClient) vhostHint(ctx context.Context, name string) string {
 	topology, _ := routing.Describe(ctx, q.kafka.Request)
 	for declared := range topology.Queues() {
-		if n := declared.Name; n.Name == name && n.Topic() != name {
-			return fmt.Sprintf("commands know %s as %s", n.AsQueue(), n.Topic())
+		if n := declared.Name; n.Name == name {
+			return fmt.Sprintf("there is a %s: use %s", n.AsQueue(), safetext.Flag("--vhost", n.VHost))
 		}
 	}
 	return ""

@@ -24,7 +24,7 @@ import (
 
 type receiveCmd struct {
 	connect.Connection
-	Name       string      `arg:"" help:"Queue to receive from."`
+	Name       string      `arg:"" queue:"" help:"Queue to receive from."`
 	Group      string      `short:"g" placeholder:"NAME" help:"Group to receive for (default: the one with the queue's name)."`
 	Max        *int        `short:"n" placeholder:"N" help:"Receive up to N messages (default 1; with --exec without limit)."`
 	Wait       *cli.Period `short:"w" placeholder:"DURATION" help:"Wait that long for the first message (default 20s; with --exec, end when none comes for that long)."`

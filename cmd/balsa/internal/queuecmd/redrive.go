@@ -19,8 +19,8 @@ type redriveCmd struct {
 	connect.Connection
 	cli.Format
 	letterFilter
-	Name      string  `arg:"" help:"Queue whose dead letters to move back."`
-	To        string  `placeholder:"QUEUE" help:"Move them to this queue instead."`
+	Name      string  `arg:"" queue:"" help:"Queue whose dead letters to move back."`
+	To        string  `queue:"" placeholder:"QUEUE" help:"Move them to this queue instead."`
 	Limit     int     `short:"n" placeholder:"N" help:"Move N at most."`
 	Rate      float64 `placeholder:"N" help:"Move N a second at most."`
 	Plan      bool    `help:"Only show which would be moved."`
@@ -69,7 +69,7 @@ func (c *redriveCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return printErr
 		}
 	} else {
-		c.print(std, report)
+		c.print(std, q, report)
 	}
 	return q.explain(ctx, err)
 }
@@ -87,10 +87,10 @@ func (c *redriveCmd) progress(std *cli.Streams) func(moved int, total int64) {
 	}
 }
 
-func (c *redriveCmd) print(std *cli.Streams, report queue.Redriven) {
-	way := "to " + cmp.Or(c.To, c.Name)
+func (c *redriveCmd) print(std *cli.Streams, q *queueClient, report queue.Redriven) {
+	way := "to " + q.label(cmp.Or(c.To, c.Name))
 	if c.To == "" && slices.Contains(report.From, c.Name) { // a dead-letter topic: each goes to its own queue
-		way = "from " + c.Name
+		way = "from " + q.label(c.Name)
 	}
 	fmt.Fprintf(std.Err, "moved %s %s in %.1f s", human.Plural(int64(report.Moved), "dead letter"), way, report.Seconds)
 	if report.Left > 0 {

@@ -19,6 +19,8 @@ import (
 
 // ScheduleCmd is `balsa schedule`.
 type ScheduleCmd struct {
+	VHostFlag
+
 	Create   ScheduleCreateCmd   `cmd:"" help:"Send a message to a queue at the times of a cron line."`
 	List     scheduleListCmd     `cmd:"" help:"List schedules with their next ticks."`
 	Describe scheduleDescribeCmd `cmd:"" help:"Show a schedule with its message and its ticks."`
@@ -55,7 +57,7 @@ func describeTick(at time.Time) string {
 type scheduleListCmd struct {
 	connect.Connection
 	cli.Format
-	Queue string `placeholder:"NAME" help:"List only the schedules of this queue."`
+	Queue string `queue:"" placeholder:"NAME" help:"List only the schedules of this queue."`
 }
 
 // Run lists the schedules, sorted by queue and name.
@@ -99,7 +101,7 @@ func (c *scheduleListCmd) Run(ctx context.Context, std *cli.Streams) error {
 type namedSchedule struct {
 	connect.Connection
 	Name  string `arg:"" help:"Name of the schedule."`
-	Queue string `placeholder:"NAME" help:"Its queue, if several have a schedule of that name."`
+	Queue string `queue:"" placeholder:"NAME" help:"Its queue, if several have a schedule of that name."`
 
 	missingQueueOK bool // a missing queue counts as one without schedules
 }

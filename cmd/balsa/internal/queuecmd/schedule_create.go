@@ -28,7 +28,7 @@ type ScheduleCreateCmd struct {
 	cli.Format
 	Name        string   `arg:"" help:"Name of the schedule."`
 	Message     string   `arg:"" optional:"" help:"Message to send at each tick; - reads it from standard input."`
-	Queue       string   `required:"" placeholder:"NAME" help:"Queue to send to."`
+	Queue       string   `queue:"" required:"" placeholder:"NAME" help:"Queue to send to."`
 	Cron        string   `required:"" placeholder:"LINE" help:"Minute, hour, day, month and weekday, such as '0 3 * * *'; or @hourly, @daily, @weekly, @monthly."`
 	Timezone    string   `placeholder:"ZONE" help:"Time zone of the cron line, such as Europe/Berlin (default: UTC)."`
 	Key         string   `short:"k" help:"Key of the message."`

@@ -23,7 +23,7 @@ type sendCmd struct {
 	connect.Connection
 	cli.Format
 	recordcmd.SchemaFlags
-	Name         string      `arg:"" help:"Queue to send to."`
+	Name         string      `arg:"" queue:"" help:"Queue to send to."`
 	Messages     []string    `arg:"" optional:"" name:"message" unbounded:"" help:"Messages (default, and for -: one for each line of standard input)."`
 	Key          string      `short:"k" unbounded:"" help:"Key for all messages; an ordered queue delivers those with the same key in order."`
 	KeySeparator string      `short:"K" placeholder:"SEP" help:"Split each message at the first SEP into key and value."`
@@ -111,7 +111,7 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 	flush := producer.DeliverTo(context.WithoutCancel(ctx), q.Queues, tally)
 	sendErr := c.send(ctx, q.kafka, std, producer, headers, tally)
 	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err, flush))
-	return c.finish(std, producer, tally, sendErr)
+	return c.finish(ctx, std, producer, tally, sendErr)
 }
 
 // acknowledged notes the id of a message. With --ids it prints it.
@@ -231,22 +231,22 @@ func (c *sendCmd) sendInput(
 
 // finish prints the summary in the words of queues.
 func (c *sendCmd) finish(
-	std *cli.Streams, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally, sendErr error,
+	ctx context.Context, std *cli.Streams, producer *recordcmd.ProduceCmd, tally *recordcmd.Tally, sendErr error,
 ) error {
-	summary := tally.Summary(c.Name)
+	summary, name := tally.Summary(c.Name), typedIn(ctx).names.Label(c.Name)
 	if !c.JSON() && !c.Quiet && (summary.Records > 0 || summary.Duplicates == 0) {
 		id := ""
 		if summary.Records == 1 && c.ahead > 0 && !c.IDs { // there is time to cancel it
 			id = ", id " + c.last.String()
 		}
-		fmt.Fprintf(std.Err, "sent %s to %s%s%s\n", human.Plural(summary.Records, "message"), c.Name, c.due, id)
+		fmt.Fprintf(std.Err, "sent %s to %s%s%s\n", human.Plural(summary.Records, "message"), name, c.due, id)
 	}
 	switch {
 	case c.JSON() || c.IDs || summary.Duplicates == 0:
 	case summary.Duplicates == 1 && summary.Records == 0:
 		c.tellTwin(std)
 	default:
-		fmt.Fprintf(std.Err, "not stored: %s of messages in %s\n", human.Plural(summary.Duplicates, "duplicate"), c.Name)
+		fmt.Fprintf(std.Err, "not stored: %s of messages in %s\n", human.Plural(summary.Duplicates, "duplicate"), name)
 	}
 	producer.Quiet = true
 	return producer.Finish(std, tally, sendErr)

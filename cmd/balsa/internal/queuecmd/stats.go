@@ -19,7 +19,7 @@ import (
 type statsCmd struct {
 	connect.Connection
 	cli.Format
-	Name string `arg:"" optional:"" help:"Queue to show (default: all)."`
+	Name string `arg:"" queue:"" optional:"" help:"Queue to show (default: all)."`
 }
 
 // Help is shown below the flags.
@@ -48,10 +48,16 @@ func (c *statsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return q.explain(ctx, err)
 	}
+	topics := make([]string, len(stats))
+	for i, s := range stats {
+		topics[i] = s.Queue
+	}
+	own := q.ownNames(ctx, topics...)
+	stats = slices.DeleteFunc(stats, func(s queue.Stats) bool { return q.outsideVHost(own, s.Queue) })
 	rows := make([]queueStatsRow, len(stats))
 	for i, a := range c.Operator(q.kafka).QueueActivity(ctx, stats) {
 		a.Samples = nil // a list of all queues would be huge
-		rows[i] = queueStatsRow{stats[i], a}
+		rows[i] = queueStatsRow{stats[i], a, ownNameOf(own, stats[i].Queue)}
 	}
 	if c.JSON() {
 		return cli.PrintJSON(std.Out, rows)
@@ -60,7 +66,7 @@ func (c *statsCmd) Run(ctx context.Context, std *cli.Streams) error {
 		fmt.Fprintln(std.Err, "no groups; `balsa queue create NAME` makes a queue with one")
 		return nil
 	}
-	printQueueStats(std.Out, rows)
+	printQueueStats(std.Out, rows, own)
 	for _, s := range stats {
 		if i := slices.IndexFunc(s.Partitions, func(p queue.PartitionStats) bool { return p.Lag < 0 }); i >= 0 {
 			p := s.Partitions[i]
@@ -73,7 +79,7 @@ func (c *statsCmd) Run(ctx context.Context, std *cli.Streams) error {
 		if s.InFlightLimit > 0 {
 			fmt.Fprintf(std.Err, "%s: %s\n", s.Queue, inFlightNote(s))
 		}
-		name := s.Queue
+		name := own.Label(s.Queue)
 		if s.Group != s.Queue {
 			name += " for " + s.Group
 		}
@@ -101,11 +107,18 @@ func (c *statsCmd) Run(ctx context.Context, std *cli.Streams) error {
 type queueStatsRow struct {
 	queue.Stats
 	operator.Activity
+	ownName
 }
 
-func printQueueStats(w io.Writer, rows []queueStatsRow) {
-	g := cli.NewGrid("queue", "group", "waiting", "in flight", "delayed", "dead letters", "oldest",
-		"workers", "in", "out", "empty in")
+func printQueueStats(w io.Writer, rows []queueStatsRow, own operator.QueueNames) {
+	columns := []any{
+		"queue", "group", "waiting", "in flight", "delayed", "dead letters", "oldest",
+		"workers", "in", "out", "empty in",
+	}
+	if len(own) > 0 {
+		columns = slices.Insert(columns, 1, any("vhost"))
+	}
+	g := cli.NewGrid(columns...)
 	for _, s := range rows {
 		oldest, empty := "-", cmp.Or(string(s.Trend), "-")
 		if s.OldestSeconds >= 0 {
@@ -114,9 +127,9 @@ func printQueueStats(w io.Writer, rows []queueStatsRow) {
 		if s.EmptySeconds >= 0 {
 			empty = human.Roughly(s.EmptyIn())
 		}
-		g.Add(s.Queue, s.Group, cli.Count(s.Waiting), cli.Count(s.InFlight), cli.Count(s.Delayed),
-			cli.Count(s.DeadLetters), oldest, cli.Count(s.Workers),
-			cli.Number(operator.Rate(s.In)), cli.Number(operator.Rate(s.Out)), empty)
+		g.Add(append(nameCells(own, s.Queue), s.Group, cli.Count(s.Waiting), cli.Count(s.InFlight),
+			cli.Count(s.Delayed), cli.Count(s.DeadLetters), oldest, cli.Count(s.Workers),
+			cli.Number(operator.Rate(s.In)), cli.Number(operator.Rate(s.Out)), empty)...)
 	}
 	g.Print(w)
 }

@@ -18,7 +18,7 @@ import (
 
 type subscribeCmd struct {
 	connect.Connection
-	Name string `arg:"" help:"Queue that gets the messages."`
+	Name string `arg:"" queue:"" help:"Queue that gets the messages."`
 	To   string `required:"" placeholder:"TOPIC" help:"Topic whose messages it gets, besides its own. It need not be a queue."`
 	messageFilter
 	FromStart bool `help:"Also deliver the messages that the topic has already."`
@@ -77,7 +77,7 @@ func (c *subscribeCmd) tellChanges(std *cli.Streams, old queue.Subscription) {
 type unsubscribeCmd struct {
 	connect.Connection
 	cli.Confirmation
-	Name string `arg:"" help:"Queue that gets the messages."`
+	Name string `arg:"" queue:"" help:"Queue that gets the messages."`
 	From string `required:"" placeholder:"TOPIC" help:"Topic whose messages it shall get no more."`
 }
 
