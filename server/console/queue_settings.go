@@ -63,7 +63,8 @@ func (v *visit) changeSettings() error {
 	}
 	back := page.Queue.Page("/settings")
 	d := &dialog{
-		Section: "queues", Subject: link{page.Queue.Label(), back}, Title: "Change settings", Button: "Save", Back: back,
+		Section: "queues", Subject: link{page.Queue.Label(), back}, Back: back,
+		Title: "Change settings", Button: "Save",
 		Text: "A change applies at once. An empty field returns to its default.",
 	}
 	if len(page.Groups) > 1 {

@@ -120,6 +120,8 @@ func (a *Arguments) UnmarshalJSON(text []byte) error {
 	}
 	if list, ok := value.([]any); value == nil || ok && len(list) == 0 { // Erlang's empty table is a list
 		return nil
+	} else if ok {
+		value = objectOf(list)
 	}
 	value, err := fieldValue(value, 0)
 	table, ok := value.(amqp.Table)
@@ -127,6 +129,23 @@ func (a *Arguments) UnmarshalJSON(text []byte) error {
 		return errors.New("arguments must be a JSON object")
 	}
 	return err
+}
+
+// objectOf returns the object for a list of pairs, or else the list. rabbitmqctl 3.13 writes the
+// definition of an operator policy so.
+func objectOf(list []any) any {
+	object := map[string]any{}
+	for _, element := range list {
+		pair, _ := element.([]any)
+		if len(pair) != 2 {
+			return list
+		}
+		name, ok := pair[0].(string)
+		if object[name] = pair[1]; !ok {
+			return list
+		}
+	}
+	return object
 }
 
 func fieldValue(value any, depth int) (_ any, err error) {
