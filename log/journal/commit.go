@@ -13,10 +13,13 @@ const (
 	firstAhead = 64 << 10
 	// mostAhead is the most zeros that are written behind a block, in bytes.
 	mostAhead = 1 << 20
+	// aheadPiece is the most zeros in one write, in bytes. Linux caches the bytes of one write as one
+	// folio. Each later block in it makes the whole folio dirty, and each fsync has to walk through it.
+	aheadPiece = 8 << 10
 )
 
 // zeros fills the space that is written ahead. It is never written to.
-var zeros [firstAhead]byte
+var zeros [aheadPiece]byte
 
 // file is one of the journal's files. It is used again and again, so that most blocks change neither
 // its size nor the blocks of the disk that it has.
@@ -26,6 +29,19 @@ type file struct {
 	number uint64 // of this use
 	first  uint64 // its first block
 	size   int64  // how much of it was written
+}
+
+// writeAhead fills the file with zeros from one position up to its new size.
+func (f *file) writeAhead(from, size int64) error {
+	for from < size {
+		n := min(aheadPiece-from%aheadPiece, size-from)
+		if _, err := f.WriteAt(zeros[:n], from); err != nil {
+			return err
+		}
+		from += n
+	}
+	f.size = size
+	return nil
 }
 
 // commit writes blocks until nothing waits. Each makes everything durable that was handed over
@@ -94,16 +110,14 @@ func (j *Journal) write(b []byte, flushed uint64) error {
 	}
 	k := block{number: j.block, needed: j.used[free].first}
 	k.seal(b, j.id)
-	bufs := [][]byte{b, zeros[:length-int64(len(b))]}
+	if _, err := f.WritevAt([][]byte{b, zeros[:length-int64(len(b))]}, j.end); err != nil {
+		return err
+	}
 	end := j.end + length
 	if end > f.size {
-		f.size = min(end+min(max(end, firstAhead), mostAhead), j.config.FileBytes)
-		for ahead := f.size - end; ahead > 0; ahead -= firstAhead {
-			bufs = append(bufs, zeros[:min(ahead, firstAhead)])
+		if err := f.writeAhead(end, min(end+min(max(end, firstAhead), mostAhead), j.config.FileBytes)); err != nil {
+			return err
 		}
-	}
-	if _, err := f.WritevAt(bufs, j.end); err != nil {
-		return err
 	}
 	began := time.Now()
 	err := f.Sync()
