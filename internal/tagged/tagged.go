@@ -189,6 +189,11 @@ const (
 	// the caller may not do that, no topic of the request is deleted.
 	Groups = 10000 // DeleteTopicsRequest.Topics
 
+	// SubscribeOnly asks for start offsets in the one topic of a first heartbeat, and for no membership.
+	// The response has it if the group has them in all partitions. A coordinator may ignore it, and
+	// then answers with a member epoch. It has no value.
+	SubscribeOnly = 10080 // ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse
+
 	// ForeignTopic, in a group of a DescribeConfigs response, means that the group's dead-letter
 	// topic may belong to somebody else. It has no value.
 	ForeignTopic = 10020 // DescribeConfigsResponse.Resources

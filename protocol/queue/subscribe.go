@@ -12,7 +12,9 @@ import (
 
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
+	"balsa/internal/tagged"
 	"balsa/internal/timers"
+	"balsa/protocol"
 )
 
 // deadLetterDeliveries is the delivery limit of a dead-letter topic's group. It is the highest
@@ -47,8 +49,9 @@ const fromStart = "earliest"
 func (v configValues) isSetUp() bool { return v.isSet(ConfigOffsetReset) }
 
 // Subscribe makes a group read a topic. When it returns, the group has a start offset in every
-// partition, so it gets all messages that are sent from then on. For that Subscribe joins the group
-// as a member, because the coordinator sets the start offsets before it assigns partitions.
+// partition, so it gets all messages that are sent from then on. For a group that is new to the
+// topic, balsa's coordinator does that in one request. Otherwise Subscribe joins the group as a member,
+// because every coordinator sets the start offsets before it assigns partitions.
 func (q *Queues) Subscribe(ctx context.Context, group, topic string) error {
 	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
@@ -88,7 +91,7 @@ func (s *subscription) attempt(ctx context.Context, t topic) (done bool, err err
 		}
 		return false, fmt.Errorf("subscribe group %s to %s: %w", s.group, s.topic, err)
 	}
-	if assigned[t.id] == len(t.partitions) {
+	if s.complete || assigned[t.id] == len(t.partitions) {
 		return true, nil
 	}
 	// Some partitions may be assigned to other members. Then the offsets tell.
@@ -101,6 +104,7 @@ type subscription struct {
 	queues           *Queues
 	group, topic, id string
 	epoch            int32
+	complete         bool // the coordinator has confirmed tagged.SubscribeOnly
 }
 
 // leaveEpoch is the member epoch with which a member leaves.
@@ -113,6 +117,9 @@ func (s *subscription) heartbeat(ctx context.Context, epoch int32) (map[[16]byte
 	if epoch != leaveEpoch {
 		req.SubscribedTopicNames = []string{s.topic} // in every heartbeat: otherwise the response has no assignment
 	}
+	if epoch == 0 {
+		req.UnknownTags.Set(tagged.SubscribeOnly, nil)
+	}
 	resp, err := request[*kmsg.ShareGroupHeartbeatResponse](ctx, s.queues.client, req)
 	if err != nil {
 		return nil, err
@@ -120,7 +127,7 @@ func (s *subscription) heartbeat(ctx context.Context, epoch int32) (map[[16]byte
 	if err := kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
-	s.epoch = resp.MemberEpoch
+	s.epoch, s.complete = resp.MemberEpoch, protocol.HasTag(&resp.UnknownTags, tagged.SubscribeOnly)
 	assigned := map[[16]byte]int{}
 	if resp.Assignment != nil {
 		for _, topic := range resp.Assignment.TopicPartitions {

@@ -85,7 +85,7 @@ type Leader struct {
 	writes     []Write
 	tasks      []*ShareTask
 	topics     []*TopicsTask
-	parked     map[*altering]struct{} // AlterShareGroupOffsets requests that wait for the partitions' leaders
+	parked     map[*awaitedTask]struct{} // requests that wait for the partitions' leaders
 	timers     timers.Heap
 	retention  timers.Timer
 	closed     *kerr.Error         // error for all later responses; nil before Close
@@ -109,7 +109,7 @@ func NewLeader(env Environment, state *State, now time.Time) *Leader {
 		verifying:  map[int64]map[*Verification]struct{}{},
 		committing: map[int64]int{},
 		ending:     map[int64]int{},
-		parked:     map[*altering]struct{}{},
+		parked:     map[*awaitedTask]struct{}{},
 		keepers:    map[string][]Keeper{},
 	}
 	l.tallies = l.newTallies()

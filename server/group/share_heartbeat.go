@@ -29,6 +29,7 @@ func (l *Leader) shareHeartbeat(now time.Time, client Client, req *kmsg.ShareGro
 	case r != nil:
 	case req.MemberEpoch == leftEpoch:
 		r = l.leaveShare(b)
+	case l.subscribeOnly(b):
 	default:
 		r = l.updateShareMember(b)
 	}

@@ -63,8 +63,6 @@ func (a *altering) refuse(r *refusal) {
 	a.reply(resp)
 }
 
-func (a *altering) fail(err *kerr.Error) { a.refuse(refuse(err, "%s", err.Description)) }
-
 // alterShareOffsets answers AlterShareGroupOffsets: it sets the start offsets of share partitions.
 // The group must have no members. It is created if it does not exist.
 func (l *Leader) alterShareOffsets(now time.Time, req *kmsg.AlterShareGroupOffsetsRequest, reply Reply) {
@@ -90,19 +88,17 @@ func (l *Leader) alterShareOffsets(now time.Time, req *kmsg.AlterShareGroupOffse
 	}
 	l.shares[g.id] = g
 	c.addPartitions(topics) // all partitions of the topics, or the others would count as new partitions later, see isGrowth
-	g.reserve(a.task.Partitions)
-	l.commit(g.id, c.records, func(err *kerr.Error) {
-		switch {
-		case err == nil && l.closed != nil:
-			err = l.closed
-		case err == nil && l.shares[g.id] != g:
-			err = kerr.GroupIDNotFound
-		}
+	l.runAwaitedTask(c, &a.task, func(errs []*kerr.Error, err *kerr.Error) {
 		if err != nil {
-			a.fail(err)
+			a.refuse(refuse(err, "%s", err.Description))
 			return
 		}
-		l.startAlter(g, a)
+		for i, err := range errs {
+			if err != nil {
+				setAlterError(a.results[i], err)
+			}
+		}
+		a.reply(a.resp)
 	})
 }
 
@@ -158,29 +154,6 @@ func (a *altering) resolve(req *kmsg.AlterShareGroupOffsetsRequest, topics Topic
 
 func setAlterError(p *kmsg.AlterShareGroupOffsetsResponseTopicPartition, err *kerr.Error) {
 	p.ErrorCode, p.ErrorMessage = err.Code, kmsg.StringPtr(err.Description)
-}
-
-func (l *Leader) startAlter(g *shareGroup, a *altering) {
-	l.parked[a] = struct{}{}
-	l.startTask(g, &a.task, func(now time.Time, errs []*kerr.Error) {
-		delete(l.parked, a)
-		if l.shares[g.id] != g {
-			a.fail(kerr.GroupIDNotFound)
-			return
-		}
-		for i, err := range errs {
-			if err != nil {
-				setAlterError(a.results[i], err)
-			}
-		}
-		l.partitionsInitialized(g, now, &a.task, errs).commit(func(err *kerr.Error) {
-			if err != nil {
-				a.fail(err)
-				return
-			}
-			a.reply(a.resp)
-		})
-	})
 }
 
 // deleteShareOffsets answers DeleteShareGroupOffsets for a group without members. If the group
