@@ -129,11 +129,15 @@ func (s *ShareStates) ask(ctx context.Context, req shareRequest, which []int, st
 	byNode := map[raft.NodeID][]int{}
 	for _, i := range which {
 		p := req.starts[i]
-		if _, exists := image.Partition(p.Topic, p.Partition); !exists {
+		placed, exists := image.Partition(p.Topic, p.Partition)
+		if !exists {
 			states[i] = coordinator.ShareState{Err: kerr.UnknownTopicOrPartition}
 			continue
 		}
 		leader := s.Leader(p.Topic, p.Partition).Leader
+		if leader == raft.NoNode && len(placed.Replicas) > 0 && s.Alive(placed.Replicas[0]) {
+			leader = placed.Replicas[0] // it leads a new partition before its announcement has come
+		}
 		if leader == raft.NoNode {
 			states[i] = coordinator.ShareState{Err: kerr.NotLeaderForPartition}
 			continue
