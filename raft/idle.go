@@ -10,12 +10,17 @@ type quiescence struct {
 	// disabled is set during a leadership transfer. The library then waits for an append to return,
 	// even if the follower has everything.
 	disabled atomic.Bool
-	awake    atomic.Pointer[chan struct{}] // closed when there may be news; nil: nobody waits
+	signal
+}
+
+// signal wakes the goroutines that wait for news. It costs nothing while none waits.
+type signal struct {
+	awake atomic.Pointer[chan struct{}] // closed when there may be news; nil: nobody waits
 }
 
 // news returns a channel that the next wake closes. Call it before the decision to wait, so that no
 // wake is missed.
-func (q *quiescence) news() <-chan struct{} {
+func (q *signal) news() <-chan struct{} {
 	for {
 		if awake := q.awake.Load(); awake != nil {
 			return *awake
@@ -51,7 +56,7 @@ func (q *quiescence) keepAwake() (end func()) {
 }
 
 // wake ends all waits.
-func (q *quiescence) wake() {
+func (q *signal) wake() {
 	if q.awake.Load() == nil {
 		return
 	}

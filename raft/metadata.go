@@ -48,7 +48,7 @@ func (h *Host) OpenMetadata(dir string, members []NodeID, machine StateMachine) 
 		return nil, errors.Join(err, bolt.Close())
 	}
 	g := h.newGroup(MetadataGroup, machine)
-	g.fsm = &metadataState{machine: machine}
+	g.fsm = &metadataState{machine: machine, applying: func() { g.trans.committed.wake() }}
 	stable, err := h.stable.group(MetadataGroup)
 	if err == nil {
 		err = g.joiner.load(stable)
@@ -132,9 +132,14 @@ func (m *Metadata) Close() error {
 type metadataState struct {
 	mu      sync.Mutex // the library may call Snapshot during Apply
 	machine StateMachine
+	// applying is called before each entry is applied. It may be nil.
+	applying func()
 }
 
 func (f *metadataState) Apply(l *hraft.Log) any {
+	if f.applying != nil {
+		f.applying()
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.machine.Apply([]Entry{{

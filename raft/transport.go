@@ -42,6 +42,8 @@ type groupTransport struct {
 	cancel   context.CancelFunc
 	idle     quiescence
 	brake    brake
+	// committed is woken before the metadata's state machine gets an entry, see noticeCommit.
+	committed signal
 	// askedVotes counts the requests for votes that wait for their answers.
 	askedVotes atomic.Int32
 	// hasAcked is set once this replica has acknowledged an append, see needsAppend.
@@ -73,6 +75,7 @@ type followerState struct {
 	heard    moment        // when the follower last accepted a heartbeat, or the heartbeats began
 	// heardJoining takes the place of heard while the follower is a joiner, but not a learner.
 	heardJoining moment
+	noticing     atomic.Bool // a goroutine of noticeCommit runs
 }
 
 func newGroupTransport(h *Host, id GroupID, plog *log.Log, store *entryStore, disk *diskState) *groupTransport {
@@ -158,6 +161,9 @@ func (t *groupTransport) appendTo(node NodeID, req *hraft.AppendEntriesRequest, 
 		return t.awaitRemoval(node, req.Term)
 	}
 	t.remember(node, s, req, resp, answered)
+	if t.plog == nil && resp.Success && len(req.Entries) > 0 {
+		t.noticeCommit(s, node, req)
+	}
 	return t.ignoreRemoved(node, req, resp)
 }
 
