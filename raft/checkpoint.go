@@ -26,6 +26,9 @@ const (
 	// it has applied them. Otherwise a node that is killed again and again reads more at each
 	// start.
 	checkpointBacklog = 1000
+	// A log that has never had a record needs no checkpoint for this many entries, such as those of its
+	// election and of its first share group. Reading them again costs less than saving the position.
+	checkpointFew = 16
 )
 
 // checkpointer tracks when a group's position was last saved.
@@ -94,7 +97,7 @@ func (g *Group) checkpointDue(now time.Time) bool {
 		return true
 	}
 	applied := log.Index(g.state.store.applied.Load())
-	if applied == c.index {
+	if applied == c.index || applied <= c.index+checkpointFew && g.plog.NextOffset() == 0 {
 		return false
 	}
 	if c.index < c.backlog && c.backlog <= applied {

@@ -241,3 +241,24 @@ func TestRepeatedKillsDoNotLengthenTheStart(t *testing.T) {
 		}
 	})
 }
+
+// Thousands of new queues would each save a position for the few entries of their creation.
+func TestLogWithoutRecordsNeedsNoCheckpoint(t *testing.T) {
+	c := newTestCluster(t, 1, everyAppend)
+	g, later := c.nodes[0].group, time.Now().Add(time.Hour)
+	propose := func(n int) {
+		t.Helper()
+		eventually(t, "a leader", func() bool { return g.Leadership().Ready })
+		for range n {
+			if err := g.Propose(batch.KindShare, []byte("x")).Wait(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if propose(1); g.checkpointDue(later) {
+		t.Error("a position is saved for one internal entry")
+	}
+	if propose(checkpointFew); !g.checkpointDue(later) {
+		t.Error("no position is saved for many internal entries")
+	}
+}
