@@ -128,7 +128,9 @@ func (r *Resolver) TopicConfig(img *Image, t *Topic) TopicConfig {
 // error breaks an invariant.
 func mustNumber(name, value string) int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
-	invariant.Check(err == nil, "stored config %s=%q is not a number", name, value)
+	if err != nil { // the arguments would be allocated with each call
+		invariant.Check(false, "stored config %s=%q is not a number", name, value)
+	}
 	return n
 }
 
