@@ -65,7 +65,7 @@ func (l *Log) makeDurable(flush Flush) error {
 	l.mu.RLock()
 	everyAppend, tooMuch := l.config.FlushEveryAppend, l.active().size-l.synced >= l.config.FlushBytes
 	l.mu.RUnlock()
-	if everyAppend {
+	if everyAppend && !l.Ephemeral() {
 		return l.Sync()
 	}
 	if tooMuch {

@@ -21,7 +21,7 @@ func (l *Log) Close() error {
 		return nil
 	}
 	err := l.Failed()
-	if l.discarded.Load() {
+	if l.discarded.Load() || l.Ephemeral() {
 		_ = l.flushBuffer() // in case the directory stays, see Discard
 	} else if err == nil {
 		err = l.closeCleanly()
@@ -38,6 +38,9 @@ func (l *Log) Close() error {
 		s.retire(ErrClosed)
 	}
 	l.journal.Close(l.discarded.Load())
+	if l.Ephemeral() {
+		return l.fs.RemoveAll(l.dir)
+	}
 	return err
 }
 

@@ -35,6 +35,8 @@ type Config struct {
 	// BatchTimes makes lookups by time use the largest timestamp in a batch's header for all of its
 	// records. It is for queues, where that is the time at which the broker received the batch.
 	BatchTimes bool
+	// PreallocateBytes is the most zeros that are written ahead. The default and maximum is 256 KiB.
+	PreallocateBytes int64
 }
 
 const (
@@ -59,6 +61,10 @@ func (c Config) withDefaults() Config {
 		c.FlushBytes = maxFlushBytes
 	}
 	c.FlushBytes = min(c.FlushBytes, maxFlushBytes)
+	if c.PreallocateBytes <= 0 {
+		c.PreallocateBytes = maxPreallocated
+	}
+	c.PreallocateBytes = min(max(c.PreallocateBytes, blockSize), maxPreallocated)
 	return c
 }
 

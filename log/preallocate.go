@@ -44,7 +44,7 @@ type preallocation struct {
 // records occupies one block.
 func (l *Log) zerosBehind(pos, total int64) int64 {
 	p := &l.preallocated
-	if total >= smallAppend || l.usesJournal.Load() { // zeros help only an fsync of the segment
+	if total >= smallAppend || l.usesJournal.Load() || l.Ephemeral() { // zeros help only an fsync of the segment
 		return 0
 	}
 	p.smallBytes += total
@@ -52,7 +52,7 @@ func (l *Log) zerosBehind(pos, total int64) int64 {
 		return 0
 	}
 	_, _, config := l.activeState()
-	end := pos + total + min(2*p.smallBytes, maxPreallocated-blockSize)
+	end := pos + total + min(2*p.smallBytes, config.PreallocateBytes-blockSize)
 	end = min((end+blockSize-1)/blockSize*blockSize, config.SegmentBytes)
 	p.smallBytes = 0
 	return max(end-pos-total, 0)

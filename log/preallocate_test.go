@@ -269,7 +269,7 @@ func TestFullDiskPreallocatesNothing(t *testing.T) {
 
 // A segment file must not be longer than the positions in it can express.
 func TestPreallocatedStaysWithinSegment(t *testing.T) {
-	l := &Log{now: time.Now, segments: []*segment{{}}, config: Config{SegmentBytes: maxSegmentBytes}}
+	l := &Log{now: time.Now, segments: []*segment{{}}, config: Config{SegmentBytes: maxSegmentBytes}.withDefaults()}
 	l.preallocated.smallBytes = maxPreallocated
 	if got := l.zerosBehind(maxSegmentBytes-3000, 1000); got != 2000 {
 		t.Errorf("%d bytes are preallocated, 2000 are left", got)

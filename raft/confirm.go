@@ -20,7 +20,7 @@ import (
 // The library's VerifyLeader does not work without the library's heartbeats, see heartbeats.
 func (g *Group) ConfirmLeadership(ctx context.Context, epoch log.Epoch) error {
 	term := uint64(epoch)
-	if !g.trans.leadsIn(term) {
+	if !g.leadsIn(epoch) {
 		return ErrNotLeader
 	}
 	voters := g.Voters()
@@ -86,4 +86,9 @@ func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint
 
 // Barrier returns nil when this replica has committed an entry as leader, and applied all before
 // it. Its state then has every change that any replica had applied when the call began.
-func (g *Group) Barrier(ctx context.Context) error { return g.await(ctx, g.raft.Barrier(0)) }
+func (g *Group) Barrier(ctx context.Context) error {
+	if g.ephemeral != nil {
+		return g.ConfirmLeadership(ctx, g.Leadership().Epoch)
+	}
+	return g.await(ctx, g.raft.Barrier(0))
+}

@@ -77,16 +77,22 @@ func decidedBehind(epoch log.Epoch, end log.Offset, kind batch.Kind) []byte {
 // requires that something is stored. next is the log's next offset. The proposer learns of it by
 // isRefused. It runs on the library's main goroutine, before anybody else reads the entry.
 func blankStale(l *hraft.Log, next log.Offset) {
-	const inEpoch, behind = 1 + 4, 1 + 4 + 8
-	if n := len(l.Extensions); l.Type != hraft.LogCommand || n != inEpoch && n != behind {
-		return
-	}
-	if uint64(binary.BigEndian.Uint32(l.Extensions[1:])) == l.Term &&
-		(len(l.Extensions) == inEpoch || log.Offset(binary.BigEndian.Uint64(l.Extensions[inEpoch:])) == next) {
+	if l.Type != hraft.LogCommand || meetsConditions(l.Extensions, l.Term, next) {
 		return
 	}
 	l.Extensions[0] = refused[0] // Proposal.extensions shares these bytes
 	l.Type, l.Data, l.Extensions = hraft.LogNoop, nil, nil
+}
+
+// meetsConditions reports whether an entry with these Extensions may be written in a term, while next
+// is the log's next offset.
+func meetsConditions(extensions []byte, term uint64, next log.Offset) bool {
+	const inEpoch, behind = 1 + 4, 1 + 4 + 8
+	if n := len(extensions); n != inEpoch && n != behind {
+		return true
+	}
+	return uint64(binary.BigEndian.Uint32(extensions[1:])) == term &&
+		(len(extensions) == inEpoch || log.Offset(binary.BigEndian.Uint64(extensions[inEpoch:])) == next)
 }
 
 // isRefused reports whether blankStale has replaced the entry with these Extensions.

@@ -33,6 +33,10 @@ func (s *Standing) end() logEnd { return logEnd{term: uint64(s.LastEpoch), index
 
 // Standing returns that of an open replica.
 func (g *Group) Standing() Standing {
+	if l := g.Leadership(); g.ephemeral != nil { // it counts as leading, because nothing can replace it
+		last, epoch := g.plog.LastEntry()
+		return Standing{Voters: g.Voters(), Term: uint64(l.Epoch), Leads: true, LastIndex: last, LastEpoch: epoch}
+	}
 	s := Standing{Voters: g.Voters(), Joining: g.Joining(), Term: g.raft.CurrentTerm()}
 	s.Leads = g.leads() && g.majorityAlive(s.Voters) && g.keepsMajority()
 	var applied log.Index

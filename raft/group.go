@@ -25,7 +25,7 @@ type Group struct {
 	id     GroupID
 	host   *Host
 	logger *slog.Logger
-	raft   *hraft.Raft
+	raft   *hraft.Raft // nil in an ephemeral group
 	trans  *groupTransport
 	fsm    hraft.FSM
 	reads  readGate
@@ -34,6 +34,7 @@ type Group struct {
 	state *replicaState
 	snaps *snapshotStore
 
+	ephemeral  *ephemeral // nil in a group with the library
 	machine    StateMachine
 	disposable bool
 	joiner     joiner
@@ -116,6 +117,9 @@ func (g *Group) ProposeBehind(epoch log.Epoch, end log.Offset, kind batch.Kind, 
 func (g *Group) propose(payload, extensions []byte) *Proposal {
 	if g.host.withdrawn.Load() {
 		return failedProposal(ErrNotLeader)
+	}
+	if g.ephemeral != nil {
+		return g.commit(payload, extensions)
 	}
 	if g.plog != nil && g.disk.refusedWithin(appendRetry) {
 		return failedProposal(fmt.Errorf("last append failed: %w", log.ErrFailed))
@@ -234,6 +238,11 @@ const closeTimeout = 3 * time.Second
 
 // Close stops the replica. The log stays open: the caller of Open closes it.
 func (g *Group) Close() error {
+	if g.ephemeral != nil {
+		g.ephemeral.close()
+		g.trans.cancel()
+		return nil
+	}
 	g.closeOnce.Do(func() {
 		g.awaitProposals()
 		g.host.forget(g)

@@ -32,6 +32,10 @@ const (
 // wait for an election timeout. The election waits for voters whose nodes are still opening their
 // replicas, see Host.Opening.
 func (g *Group) CampaignIfLeaderless() {
+	if g.ephemeral != nil {
+		g.publish(g.Leadership())
+		return
+	}
 	voters := g.Voters()
 	rank := slices.Index(voters, g.host.node)
 	if rank >= 0 && !g.hearsLeader() {

@@ -21,6 +21,9 @@ type Member struct {
 // Members returns the group's membership as this replica knows it: the latest one in its log, which
 // may not be committed yet. It is empty for a joining replica that has not received any.
 func (g *Group) Members() []Member {
+	if g.ephemeral != nil {
+		return []Member{{Node: g.host.node, Voter: true}}
+	}
 	f := g.raft.GetConfiguration()
 	if f.Error() != nil {
 		return nil
@@ -50,6 +53,14 @@ func (g *Group) leads() bool {
 	return r != nil && r.State() == hraft.Leader
 }
 
+// leadsIn reports whether this replica leads in an epoch.
+func (g *Group) leadsIn(epoch log.Epoch) bool {
+	if g.ephemeral != nil {
+		return g.Leadership() == Leadership{Leader: g.host.node, Epoch: epoch, Ready: true}
+	}
+	return g.trans.leadsIn(uint64(epoch))
+}
+
 // leadsOthers reports whether this replica leads, and needs another voter to commit.
 func (g *Group) leadsOthers() bool {
 	if !g.leads() {
@@ -67,7 +78,7 @@ func (g *Group) leadsOthers() bool {
 // Votes reports whether this replica is a voting member, as far as it knows.
 func (g *Group) Votes() bool {
 	_, voter := g.isMember(g.host.node)
-	return voter
+	return voter || g.ephemeral != nil
 }
 
 // isMember reports whether node is a member, and whether it is a voter.
@@ -126,7 +137,12 @@ func (g *Group) Progress() []Progress {
 }
 
 // CommitIndex returns the last entry that this replica knows to be committed.
-func (g *Group) CommitIndex() log.Index { return log.Index(g.raft.CommitIndex()) }
+func (g *Group) CommitIndex() log.Index {
+	if g.ephemeral != nil {
+		return g.plog.LastIndex()
+	}
+	return log.Index(g.raft.CommitIndex())
+}
 
 // changeTimeout bounds the wait for the library to accept a change of membership. It accepts one
 // at a time, and none before the leader has committed an entry of its own term.

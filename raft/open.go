@@ -37,7 +37,14 @@ type GroupConfig struct {
 }
 
 // Open starts a replica of a partition or of a coordinator shard.
+//
+// If the log is ephemeral, this node is the only member and leads at once. The state machine hears of
+// that in CampaignIfLeaderless. Proposals are applied before they return, and only the caller's calls of
+// Checkpoint delete segments.
 func (h *Host) Open(c GroupConfig) (*Group, error) {
+	if c.Log.Ephemeral() {
+		return h.openEphemeral(c)
+	}
 	g := h.newGroup(c.ID, c.Machine)
 	stable, err := h.stable.group(c.ID)
 	if err != nil {

@@ -69,6 +69,9 @@ func (d *stableDB) markJoiners(ids []GroupID, outdated bool) error {
 // Outdate stops a replica whose log has lost files. Host.Open returns ErrOutdated for it from then on,
 // unless it is the only voter: nobody could rebuild that, but its files may be put back.
 func (g *Group) Outdate(reason error) error {
+	if g.ephemeral != nil {
+		return errors.New("an ephemeral replica cannot be rebuilt")
+	}
 	defer g.takeOut(fmt.Errorf("%w: %w", ErrOutdated, reason))
 	if g.Votes() && len(g.Voters()) == 1 {
 		return nil

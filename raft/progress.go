@@ -64,7 +64,7 @@ func (t *groupTransport) caughtUpAs(node NodeID) (incarnation, term uint64, ok b
 // caught up and votes. incarnation names the process, see Host.Incarnation. The process then has all
 // entries that were committed before it started, or before node became a member. node may be this node.
 func (g *Group) InSync(epoch log.Epoch, node NodeID, incarnation uint64) bool {
-	if l := g.Leadership(); l.Epoch != epoch || !l.Ready || !g.trans.leadsIn(uint64(epoch)) {
+	if l := g.Leadership(); l.Epoch != epoch || !l.Ready || !g.leadsIn(epoch) {
 		return false
 	}
 	if node == g.host.node {

@@ -52,6 +52,9 @@ func (g *Group) Reconcile(ctx context.Context, target Target) (Reconciled, error
 	if len(target.Voters) == 0 {
 		return Reconciled{}, errors.New("a group needs a voter")
 	}
+	if g.ephemeral != nil {
+		return Reconciled{Done: true}, nil // its members never change
+	}
 	s := nextStep(g.groupView(ctx, target))
 	if s.kind != stepWait && s.kind != stepDone {
 		g.logger.Info("membership changes", "step", s.kind.String(), "node", s.node, "epoch", l.Epoch)

@@ -10,7 +10,7 @@ func (g *Group) Campaign() { g.campaignAfter(0) }
 // campaignAfter is Campaign for an election in a later term than the given one. It reports whether
 // the election starts.
 func (g *Group) campaignAfter(term uint64) bool {
-	if g.raft.State() == hraft.Leader || g.Joining() || !g.Votes() || g.disk.stalled() {
+	if g.ephemeral != nil || g.raft.State() == hraft.Leader || g.Joining() || !g.Votes() || g.disk.stalled() {
 		return false
 	}
 	if g.disk.refusedWithin(refusalRest) && len(g.Voters()) > 1 {

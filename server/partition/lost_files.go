@@ -21,7 +21,7 @@ func (m *Manager) checkFiles() {
 	}
 	for intact := 0; intact < fileChecks && len(m.unchecked) > 0; m.unchecked = m.unchecked[1:] {
 		r := m.lookup(m.unchecked[0])
-		if r == nil || r.takenOut() {
+		if r == nil || r.takenOut() || r.plog.Ephemeral() {
 			continue
 		}
 		if err := r.plog.CheckFiles(); errors.Is(err, log.ErrCorrupt) {

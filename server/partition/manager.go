@@ -147,6 +147,9 @@ func NewManager(c ManagerConfig) (*Manager, error) {
 	if err := c.FS.MkdirAll(m.logsDir); err != nil {
 		return nil, fmt.Errorf("create %s: %w", m.logsDir, err)
 	}
+	if err := c.FS.RemoveAll(path.Join(c.Dir, ephemeralDir)); err != nil {
+		return nil, fmt.Errorf("delete the files of exclusive queues: %w", err)
+	}
 	if err := c.FS.SyncDir(c.Dir); err != nil {
 		return nil, fmt.Errorf("create %s: %w", m.logsDir, err)
 	}

@@ -166,7 +166,8 @@ func (p *Partition) deleteDrained() error {
 	}
 	p.seen = last
 	rolled, err := p.plog.RollDrained(p.localStart(), least)
-	if err != nil || !rolled {
+	// The Raft host trims all logs but the ephemeral ones.
+	if due := rolled || p.plog.Ephemeral() && p.plog.Trimmable(p.localStart()); err != nil || !due {
 		return err
 	}
 	return g.Checkpoint() // this removes the segments below the log start

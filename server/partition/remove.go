@@ -67,6 +67,9 @@ func (m *Manager) retryRemovals() {
 // leaves the data to RemoveOrphans.
 func (m *Manager) remove(image *cluster.Image, id raft.GroupID, r *localReplica) error {
 	var err error
+	if r != nil && r.plog.Ephemeral() {
+		return r.close(m.Shards)
+	}
 	if r != nil {
 		if m.mayDelete {
 			r.plog.Discard() // so that closing it makes nothing durable

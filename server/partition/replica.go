@@ -30,9 +30,11 @@ type localReplica struct {
 }
 
 // shardConfig configures the logs of coordinator shards. Segments are small, because the log before
-// the last saved state is deleted.
+// the last saved state is deleted. Its entries are tiny, so few zeros serve many of them. Linux counts
+// all zeros of one write as written again with each entry.
 var shardConfig = log.Config{
 	SegmentBytes: 16 << 20, SegmentAge: 7 * 24 * time.Hour, IndexIntervalBytes: 4096, FlushEveryAppend: true,
+	PreallocateBytes: 16 << 10,
 }
 
 // largeCheckpoint is the size from which a checkpoint's bytes are collected as soon as they are
@@ -55,7 +57,7 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error)
 	if err := m.awaitRestore(r, t); err != nil {
 		return nil, err
 	}
-	plog, checkpoint, err := m.openLog(r.dir, config)
+	plog, checkpoint, err := m.openReplicaLog(r, t, config)
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s-%d: %w", t.Name, id.Partition, err)
 	}
@@ -72,6 +74,14 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error)
 		runtime.GC()
 	}
 	return r, nil
+}
+
+func (m *Manager) openReplicaLog(r *localReplica, t *cluster.Topic, c log.Config) (*log.Log, log.Checkpoint, error) {
+	if !m.isEphemeral(r, t) {
+		return m.openLog(r.dir, c)
+	}
+	plog, err := log.OpenEphemeral(m.ephemeralPath(r.id), log.Options{FS: m.FS, Config: c, Now: m.Now, Memory: m.reads})
+	return plog, log.Checkpoint{}, err
 }
 
 func (m *Manager) openLog(dir string, config log.Config) (*log.Log, log.Checkpoint, error) {

@@ -51,7 +51,7 @@ func (m *Manager) scrub(ctx context.Context) {
 		budget, damage := scrubBytes, false
 		wait = sweepInterval
 		for _, r := range replicas {
-			if r.takenOut() || r.plog.Failed() != nil {
+			if r.takenOut() || r.plog.Failed() != nil || r.plog.Ephemeral() {
 				continue
 			}
 			err := cmp.Or(r.checkStart(), m.verify(ctx, r, &budget))
