@@ -33,6 +33,7 @@ type sweeper struct {
 	silent     stopwatch[routing.Process]
 	unused     stopwatch[*routing.Queue] // each use replaces the entry
 	leaderless stopwatch[cluster.TopicID]
+	lists      sweepLists
 }
 
 // stopwatch measures for how long keys have been named in every sweep.
@@ -71,7 +72,7 @@ func (s *Server) sweep(w *sweeper) {
 // a disk error. Their clients get a new queue when they reconnect.
 func (w *sweeper) stranded(image *cluster.Image, now time.Time) (queues []*routing.Queue) {
 	w.leaderless.beginSweep()
-	for q := range image.Routing.Queues() {
+	for _, q := range w.lists.in(image.Routing).temporary {
 		if q.Exclusive.Process != w.own {
 			continue
 		}
@@ -107,15 +108,15 @@ func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops [
 		}
 	}
 	t := image.Routing
-	for q := range t.Queues() {
+	for _, q := range w.lists.in(t).temporary {
 		if q.IsExclusive() && gone(q.Exclusive, false) ||
 			controls && q.Expires() > 0 && !t.InUse(q.Name.Topic()) && w.unused.elapsed(q, now) >= lifetime(q) {
 			ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q})
 		}
 	}
-	for c := range t.Consumers() {
-		if gone(c.ID, t.Queue(c.Queue.Topic()).SingleActive()) {
-			ops = append(ops, routing.Operation{Verb: routing.Delete, Entry: c})
+	for _, c := range w.lists.in(t).consumers {
+		if gone(c.id, c.singleActive) {
+			ops = append(ops, routing.Operation{Verb: routing.Delete, Entry: c.entry})
 		}
 	}
 	return ops
