@@ -24,10 +24,10 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // output has the frames that wait for the socket.
 type output struct {
-	buffer  *[]byte // from buffers; nil: no frames wait
-	unsent  int     // bytes in buffer, and in the write that is under way
-	writing bool    // the writer runs
-	broken  bool    // a write has failed
+	waiting []*[]byte // from buffers; several, because one that grew would be copied again and again
+	unsent  int       // bytes in waiting, and in the write that is under way
+	writing bool      // the writer runs
+	broken  bool      // a write has failed
 	beat    *time.Timer
 	stalled map[*consumer]struct{} // wait until unsent is below busyOutput
 }
@@ -59,12 +59,13 @@ func (c *conn) write(appendFrames func([]byte) []byte) {
 	if !c.writable() {
 		return
 	}
-	if o.buffer == nil {
-		o.buffer = buffers.Get().(*[]byte)
+	if n := len(o.waiting); n == 0 || len(*o.waiting[n-1]) >= busyOutput {
+		o.waiting = append(o.waiting, buffers.Get().(*[]byte))
 	}
-	before := len(*o.buffer)
-	*o.buffer = appendFrames(*o.buffer)
-	c.countOutput(len(*o.buffer) - before)
+	buffer := o.waiting[len(o.waiting)-1]
+	before := len(*buffer)
+	*buffer = appendFrames(*buffer)
+	c.countOutput(len(*buffer) - before)
 	if !o.writing {
 		o.writing = true
 		go c.writeLoop()
@@ -82,9 +83,9 @@ func (c *conn) writeLoop() {
 	o := &c.output
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for o.buffer != nil {
-		buffer := o.buffer
-		o.buffer = nil
+	for len(o.waiting) > 0 {
+		buffer := o.waiting[0]
+		o.waiting = slices.Delete(o.waiting, 0, 1)
 		c.mu.Unlock()
 		c.writeSocket(*buffer)
 		c.mu.Lock()
