@@ -56,7 +56,7 @@ func (c *consumer) Deliver(from *push.Session, messages []push.Message) (taken i
 			return i
 		}
 		d := &delivery{from: from, lock: m.Lock, lingers: rules.lingers, timeout: rules.timeout, sent: now}
-		if !c.noAck {
+		if d.final = c.noAck && rules.exclusive; !c.noAck {
 			d.consumer = c
 		}
 		ch.server.traffic.countDelivery(d, true, c.noAck)

@@ -15,6 +15,14 @@ import (
 // and a commit for each one would delay the messages that are published meanwhile.
 const ackLinger = 20 * time.Millisecond
 
+// finalLinger takes its place for the messages of an exclusive queue that need no acknowledgement. They
+// cannot return, because the queue ends with its connection. So a broadcast to many such queues can send
+// one request to each for several messages. After maxLingering of them, ackLinger applies.
+const (
+	finalLinger  = 500 * time.Millisecond
+	maxLingering = 10_000
+)
+
 // mayLinger says whether no delivery waits for an acknowledgement. A delivery may wait if the
 // broker allows few locks, or if the group has further configs, such as an order or limits by key.
 func mayLinger(resolver *cluster.Resolver, image *cluster.Image, topic string) bool {
@@ -33,8 +41,14 @@ func (ch *channel) queueSettlements(all ...settlement) {
 		ch.server.settlements.add(ch, all...)
 		return
 	}
-	if len(ch.lingering) == 0 && len(all) > 0 {
+	short := len(ch.lingering) >= maxLingering || slices.ContainsFunc(all, func(s settlement) bool { return !s.final })
+	switch {
+	case len(all) == 0 || ch.lingersShort:
+	case short:
+		ch.lingersShort = true
 		time.AfterFunc(ackLinger, ch.endLinger)
+	case len(ch.lingering) == 0:
+		time.AfterFunc(finalLinger, ch.endLinger)
 	}
 	ch.lingering = append(ch.lingering, all...)
 }
@@ -43,7 +57,7 @@ func (ch *channel) endLinger() {
 	ch.conn.mu.Lock()
 	defer ch.conn.mu.Unlock()
 	ch.server.settlements.add(ch, ch.lingering...)
-	ch.lingering = nil
+	ch.lingering, ch.lingersShort = nil, false
 }
 
 // awaitSettlements returns when the queues have answered all settlements so far, or ctx ends.

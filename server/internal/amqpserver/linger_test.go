@@ -58,3 +58,25 @@ func TestNothingLingersIfDeliveriesWouldWait(t *testing.T) {
 		t.Error("acknowledgements linger in an ordered queue")
 	}
 }
+
+func TestFinalAcknowledgementsLingerLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ch, sent := &channel{conn: &conn{}, server: &Server{}}, make(chan int, 8)
+		ch.server.settlements.flush = func(_ *channel, batch []settlement) { sent <- len(batch) }
+		for _, c := range []struct {
+			final, others int
+			want          time.Duration
+		}{{2, 0, finalLinger}, {2, 1, ackLinger}, {maxLingering + 1, 0, ackLinger}} {
+			time.Sleep(finalLinger) // for the timers of the case before
+			begun := time.Now()
+			ch.conn.mu.Lock()
+			for i := range c.final + c.others {
+				ch.queueSettlements(settlement{&delivery{lingers: true, final: i < c.final}, queue.Accept})
+			}
+			ch.conn.mu.Unlock()
+			if n := <-sent; n != c.final+c.others || time.Since(begun) != c.want {
+				t.Errorf("%+v: sent %d after %v", c, n, time.Since(begun))
+			}
+		}
+	})
+}

@@ -32,9 +32,9 @@ type reader struct {
 
 // deliveryRules are the settings of a queue in one version of the metadata.
 type deliveryRules struct {
-	version         uint64
-	quorum, lingers bool
-	timeout         time.Duration // for an acknowledgement; 0: none
+	version                    uint64
+	quorum, lingers, exclusive bool
+	timeout                    time.Duration // for an acknowledgement; 0: none
 }
 
 func (r *reader) currentRules() deliveryRules {
@@ -43,7 +43,8 @@ func (r *reader) currentRules() deliveryRules {
 		topic := r.queue.Topic()
 		q := image.Routing.Queue(topic)
 		r.rules = deliveryRules{
-			image.Version, q.Quorum(), mayLinger(s.Resolver, image, topic), cmp.Or(r.timeout, q.ConsumerTimeout()),
+			image.Version, q.Quorum(), mayLinger(s.Resolver, image, topic), q.IsExclusive(),
+			cmp.Or(r.timeout, q.ConsumerTimeout()),
 		}
 	}
 	return r.rules

@@ -19,6 +19,7 @@ type delivery struct {
 
 	inTransaction bool // it is acknowledged, but not committed
 	lingers       bool // see mayLinger
+	final         bool // see finalLinger
 	done          bool
 }
 
