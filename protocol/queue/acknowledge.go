@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/stack"
 	"balsa/internal/tagged"
 	"balsa/protocol"
 )
@@ -205,6 +206,7 @@ func (d *acknowledgement) round(ctx context.Context) (failed error) {
 	var mu sync.Mutex // guards d and failed
 	for l, receipts := range byLink {
 		sending.Go(func() {
+			stack.Grow()
 			var errs map[source]error
 			err := l.lock(ctx)
 			if err == nil {

@@ -3,12 +3,15 @@ package amqpserver
 import (
 	"context"
 	"sync"
+
+	"balsa/internal/stack"
 )
 
 // batcher passes the items of each key to flush, in order. Items that arrive during a flush share
 // the next one. A key has a goroutine only while it has items. Safe for concurrent use.
 type batcher[K comparable, T any] struct {
-	flush func(K, []T)
+	flush   func(K, []T)
+	running stack.Reuser
 
 	mu   sync.Mutex
 	busy map[K]*batch[T] // guarded by mu
@@ -33,7 +36,7 @@ func (b *batcher[K, T]) add(key K, items ...T) {
 		}
 		next = new(batch[T])
 		b.busy[key] = next
-		go b.run(key)
+		b.running.Go(func() { b.run(key) })
 	}
 	next.items = append(next.items, items...)
 }

@@ -5,7 +5,6 @@ import (
 
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
-	"balsa/internal/stack"
 	"balsa/protocol/queue"
 )
 
@@ -36,7 +35,6 @@ type storing struct {
 
 // store sends a batch to its queue.
 func (s *Server) store(key outboxKey, batch []outgoing) {
-	stack.Grow()
 	b := storing{server: s, key: key, later: batch}
 	defer b.unblock()
 	for len(b.later) > 0 { // more arrive while it is blocked

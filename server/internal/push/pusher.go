@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/stack"
 	"balsa/raft"
 	"balsa/server/delivery"
 )
@@ -45,12 +44,11 @@ func (p *pusher) Wake() bool {
 	if p.woken.Swap(true) {
 		return false
 	}
-	go func() {
-		stack.Grow()
+	p.service.running.Go(func() {
 		p.lock()
 		p.woken.Store(false)
 		p.unlock()
-	}()
+	})
 	return true
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/stack"
 	"balsa/log"
 	"balsa/server/delivery"
 	"balsa/server/peer"
@@ -72,14 +71,13 @@ func (p *pusher) enqueue(r *recipient, d *delivery.Delivery, asked bool) int {
 	r.pending, r.pendingBytes, r.queue = r.pending+int64(o.records), r.pendingBytes+o.bytes, append(r.queue, o)
 	if !r.sending {
 		r.sending = true
-		go p.sendAll(r)
+		p.service.running.Go(func() { p.sendAll(r) })
 	}
 	return o.records
 }
 
 // sendAll pushes the parcels of a recipient, one at a time.
 func (p *pusher) sendAll(r *recipient) {
-	stack.Grow()
 	for {
 		p.mu.Lock()
 		if r.sending = len(r.queue) > 0; !r.sending {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/stack"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/access"
@@ -51,6 +52,7 @@ type Service struct {
 	numbers  atomic.Uint64 // of sessions
 	decoding chan struct{} // bounds the parcels that are decompressed at once
 	needed   chan struct{} // capacity 1: there is a session or a lease
+	running  stack.Reuser  // for the work of pushers
 
 	mu       sync.Mutex // guards the fields below
 	sessions map[string]*Session
