@@ -108,7 +108,7 @@ func (s *Service) Open(c SessionConfig) *Session {
 }
 
 // lazyTime is how long credit gathers while the leader has enough. A receipt usually takes it along.
-const lazyTime = 2 * time.Millisecond
+const lazyTime = 25 * time.Millisecond
 
 // Refresh tells the leader that the consumer's Demand may have grown.
 func (s *Session) Refresh() {
