@@ -83,6 +83,40 @@ func TestRoutingStaysConsistent(t *testing.T) {
 	}
 }
 
+// A policy changes all its queues in one entry, which must hold the queues of a large cluster.
+func TestPolicyReachesManyQueues(t *testing.T) {
+	settings, img := config.Default(), NewImage()
+	d := NewDecider(&settings, func(raft.NodeID) bool { return true }, rand.New(rand.NewPCG(1, 2)))
+	do := func(ops ...routing.Operation) {
+		t.Helper()
+		results, err := routing.Do(t.Context(), func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+			decision, err := d.Decide(img, req)
+			img = img.Apply(img.Version+1, decision.Records)
+			return decision.Response, err
+		}, ops...)
+		if err != nil || results[len(results)-1] != nil {
+			t.Fatal(err, results[len(results)-1:])
+		}
+	}
+	queues := make([]routing.Operation, 10_000)
+	if testing.Short() {
+		queues = queues[:300]
+	}
+	for i := range queues {
+		queues[i].Entry = &routing.Queue{Name: routing.Name{VHost: "shop", Name: fmt.Sprint("orders.customer.", i)}}
+	}
+	do(queues...)
+	do(routing.Operation{Entry: &routing.Policy{
+		Name: routing.Name{VHost: "shop", Name: "p"}, Pattern: `(?<!\.dlq)$`, ApplyTo: "queues",
+		Definition: amqp.Table{}.With("message-ttl", int64(7)).With("dead-letter-exchange", "failed"),
+	}})
+	for name, topic := range img.TopicsByName {
+		if topic.Configs["retention.ms"] != "7" {
+			t.Fatalf("%s has the configs %v", name, topic.Configs)
+		}
+	}
+}
+
 func TestExclusiveQueueCannotBeReassigned(t *testing.T) {
 	w := newWorld(t, 2)
 	w.tryCreate(byHand("q", []int32{1}))

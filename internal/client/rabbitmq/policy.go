@@ -64,7 +64,7 @@ func (p *Plan) storePolicies(ctx context.Context, decide decider, r *Result) (re
 			continue
 		}
 		stopped[policy.Name.VHost] = true
-		old := reason.Code == amqp.NotImplemented || strings.Contains(reason.Text, "unknown kind of entry")
+		old := routing.LacksPolicies(reason)
 		if old {
 			reason.Text = "policies need release 0.5 on every node"
 		}

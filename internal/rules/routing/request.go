@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
@@ -32,6 +34,13 @@ func (c Change) HasPolicies() bool {
 	_, isPolicy := c.Entry.(*Policy)
 	_, _, _, applied := governed(c.Entry)
 	return isPolicy || !applied.IsZero()
+}
+
+// LacksPolicies says whether the result of an operation on a policy comes from a release without them.
+// Such a broker cannot decode the request, as the first node or as the controller.
+func LacksPolicies(err *amqp.Error) bool {
+	return err.Code == amqp.NotImplemented || err.Code == amqp.SyntaxError ||
+		err.Code == amqp.InternalError && strings.Contains(err.Text, kerr.InvalidRequest.Message)
 }
 
 // ErrUnsupported means that a broker does not know the tagged fields of the topology.

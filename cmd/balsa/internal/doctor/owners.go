@@ -62,7 +62,8 @@ func ownerFinding(p protocol.OwnerProblem) finding {
 			"%s keeps no messages for group %s: %s", p.Topic, p.Group, p.Reason)
 	case protocol.OwnerBlocked:
 		return warningf("name another dead-letter topic; if they belong in this one, give the right back, or "+adopt,
-			"the dead letters of group %s wait in %s, and are not written to %s: %s", p.Group, p.Topic, p.DeadLetters, p.Reason)
+			"the dead letters of group %s wait in %s, and are not written to %s: %s",
+			p.Group, p.Topic, cmp.Or(p.DeadLetters, "its dead-letter exchange"), p.Reason)
 	}
 	return warningf("if the group is as it should be, "+adopt,
 		"group %s of %s%s has no owner, so no rights are checked for it", p.Group, p.Topic, letters)

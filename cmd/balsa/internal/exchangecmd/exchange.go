@@ -113,8 +113,8 @@ func (s *session) do(ctx context.Context, verb routing.Verb, entry routing.Entry
 	if results[0].Code == amqp.NotFound {
 		hint = "`balsa exchange list` shows the exchanges, and `balsa topic list` the queues and streams"
 	}
-	if results[0].Code == amqp.NotImplemented || strings.Contains(results[0].Text, "unknown kind of entry") {
-		hint = "it works when all nodes have this release"
+	if _, isPolicy := entry.(*routing.Policy); isPolicy && routing.LacksPolicies(results[0]) {
+		return cli.Failf("upgrade all nodes", "policies need release 0.5 on every node")
 	}
 	return cli.Failf(hint, "%s", results[0].Text)
 }
