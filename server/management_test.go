@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
 	"balsa/server/config"
 	"balsa/test/harness/amqpclient"
 )
@@ -86,6 +87,17 @@ func TestManagementAPI(t *testing.T) {
 	api.want("GET connections?columns=node&sort=node", 200, `[{"node":"balsa@2"},{"node":"balsa@3"}]`)
 	api.want("GET consumers?columns=consumer_tag,queue.name", 200, `[{"consumer_tag":"me","queue":{"name":"mine"}}]`)
 	api.want("GET queues/%2F/jobs.b?columns=message_stats.publish_details", 200, `"rate":`)
+	policy := &routing.Policy{
+		Name: routing.Name{VHost: "/", Name: "short"}, Pattern: `^jobs\.b`, ApplyTo: "queues",
+		Definition: amqp.Table{}.With("max-length", int64(9)),
+	}
+	_, err := routing.Do(t.Context(), nodes[0].Client(nodes[0].self()).Request, routing.Operation{Entry: policy})
+	if err != nil {
+		t.Fatal(err)
+	}
+	api.want("GET policies/%2F?columns=name,definition", 200, `[{"definition":{"max-length":9},"name":"short"}]`)
+	api.want("GET queues/%2F/jobs.b?columns=policy,effective_policy_definition", 200,
+		`{"effective_policy_definition":{"max-length":9},"policy":"short"}`)
 	api.want("GET health/checks/alarms", 200, `{"status":"ok"}`)
 	api.want("GET aliveness-test/%2F", 200, `{"status":"ok"}`)
 	api.want("GET health/checks/port-listener/1", 503, `"status":"failed"`)

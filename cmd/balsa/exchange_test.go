@@ -68,7 +68,7 @@ const rabbitExport = "../../internal/client/rabbitmq/testdata/rabbitmq-4.json"
 func TestImportRabbitMQ(t *testing.T) {
 	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}
-	s.says("", "import rabbitmq --dry-run "+rabbitExport, "would import 2 exchanges, 3 queues and 4 bindings (9 new)")
+	s.says("", "import rabbitmq --dry-run "+rabbitExport, "would import 2 exchanges, 4 queues and 5 bindings (11 new)")
 	s.commands("exchange list", "import rabbitmq "+rabbitExport, "import rabbitmq --vhost shpo "+rabbitExport,
 		"queue list", "queue describe shop--billing", "queue describe mail:out", "queue dead-letters shop--billing")
 
@@ -82,7 +82,7 @@ func TestImportRabbitMQ(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, input := range []string{wide, "\ufeff" + changed} {
-		s.says(input, "import rabbitmq -", "imported 2 exchanges, 3 queues and 4 bindings (0 new)")
+		s.says(input, "import rabbitmq -", "imported 2 exchanges, 4 queues and 5 bindings (0 new)")
 	}
 	s.says("", "queue create shop--billing --if-not-exists --max-in-flight 500", "changed max-in-flight", "!dead")
 	s.says("", "queue describe shop--billing", "x-max-length=10\n", "exchange failed")

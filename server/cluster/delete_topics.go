@@ -57,7 +57,7 @@ func (d *Decider) deleteTopics(img *Image, req *kmsg.DeleteTopicsRequest) Decisi
 // loses the configs and owners of its group, because no client would remove them.
 func (img *Image) topicDeletion(t *Topic) []Record {
 	records := []Record{TopicDeleted{ID: t.ID}}
-	if img.Routing.Queue(t.Name) == nil {
+	if q := img.Routing.Queue(t.Name); q == nil || q.IsStream() {
 		return append(records, img.deleteSchedules(t.Name)...)
 	}
 	return append(records, img.groupDeletion(t.Name, t.Name)...)

@@ -152,7 +152,9 @@ func readState(ctx context.Context, c *operator.Cluster, queues *queue.Queues) (
 func simulation(before routing.State) decider {
 	s := before
 	s.Kind = func(topic string) routing.TopicKind {
-		if s.Queue(topic) != nil {
+		if s.Queue(topic).IsStream() {
+			return routing.StreamTopic
+		} else if s.Queue(topic) != nil {
 			return routing.QueueTopic
 		}
 		return before.Kind(topic)
@@ -183,7 +185,7 @@ func send(
 	}
 	var subscribing sync.WaitGroup
 	for i, op := range ops {
-		if q, ok := op.Entry.(*routing.Queue); ok && results[i] == nil {
+		if q, ok := op.Entry.(*routing.Queue); ok && results[i] == nil && !q.IsStream() {
 			subscribing.Go(func() {
 				if err := queues.Subscribe(ctx, q.Name.Topic(), q.Name.Topic()); err != nil {
 					results[i] = amqp.Errorf(amqp.InternalError, "%v", err)

@@ -244,10 +244,9 @@ func (p *planner) addQueue(q *declaration) {
 	case q.Exclusive || strings.HasPrefix(q.Name, routing.ReservedPrefix),
 		q.AutoDelete && !q.durable() && !p.KeepTemporary:
 		p.omittedQueues[q.named], p.temporary = true, append(p.temporary, q.named)
-	case kind != classic && kind != quorum:
+	case kind != classic && kind != quorum && kind != "stream":
 		p.omittedQueues[q.named] = true
-		p.leaveOut("%s with its bindings: bind a topic instead, with `balsa exchange bind --stream`",
-			describe(kind+" queue", q.named))
+		p.leaveOut("%s with its bindings: it has the type '%s'", describe("queue", q.named), kind)
 	default:
 		p.entries = append(p.entries, &routing.Queue{
 			Name: routing.Name(q.named), Durable: q.durable(), AutoDelete: q.AutoDelete,

@@ -64,8 +64,10 @@ func TestExports(t *testing.T) {
 	const want = `amq.topic to orders [eu.#]
 failed to parked []
 orders to billing [*.paid]
+orders to history [#]
 shop--billing quorum [x-dead-letter-exchange="failed" x-delivery-limit=3 x-max-length=1000]
 shop--failed fanout []
+shop--history stream []
 shop--orders topic [alternate-exchange="failed"]
 shop--parked classic [x-max-length=1000 x-message-ttl=86400000]`
 	for name, vhost := range map[string]string{"3": "shop", "4": "shop", "3-vhost": "shop", "4-vhost": ""} {
@@ -123,8 +125,10 @@ func TestRead(t *testing.T) {
 		{q + `,"policies":[{"name":"p","pattern":"("}]}`, "invalid pattern for policy 'p'"},
 		{arguments(`{"x-queue-type":"undefined"}`), "q classic []"},
 		{arguments(`{"x-queue-type":"rabbit_quorum_queue"}`), "q quorum []"},
-		{q + `,"parameters":[{"name":"o","component":"operator_policy","value":{"definition":[["expires",8]]}}]}`,
-			"[x-expires=8]"},
+		{
+			q + `,"parameters":[{"name":"o","component":"operator_policy","value":{"definition":[["expires",8]]}}]}`,
+			"[x-expires=8]",
+		},
 		{arguments(`[[1,2]]`), "must be a JSON object"},
 		{q + ",\r\n}", "line 2: "},
 		{`{"queues":[{"name":5}]}`, "must not be a JSON number"},

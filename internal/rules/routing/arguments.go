@@ -42,6 +42,7 @@ const (
 const (
 	classic = "classic"
 	quorum  = "quorum"
+	stream  = "stream" // see stream.go
 )
 
 const (
@@ -74,7 +75,7 @@ var queueArguments = []argumentRule{
 	{ArgOverflow, oneOf(queueing.DropHead, queueing.RejectPublish, queueing.RejectPublishDLX)},
 	{ArgSingleActive, oneOf(true, false)},
 	{ArgDeliveryLimit, integer(math.MinInt64, math.MaxInt64)},
-	{ArgQueueType, oneOf(classic, quorum)},
+	{ArgQueueType, oneOf(classic, quorum, stream)},
 }
 
 var exchangeArguments = []argumentRule{{ArgAlternate, shortString}}
@@ -129,9 +130,8 @@ func failed(format string, args ...any) *amqp.Error {
 
 func (q *Queue) check() *amqp.Error {
 	subject := q.Name.AsQueue()
-	if q.kind() == "stream" {
-		return failed("%s cannot have the type stream: bind the exchange to a topic, and read that with "+
-			"a Kafka client", subject)
+	if err := q.checkStream(); err != nil {
+		return err
 	}
 	if err := checkArguments(subject, queueArguments, q.Arguments, q.Policy); err != nil {
 		return err
@@ -141,7 +141,7 @@ func (q *Queue) check() *amqp.Error {
 		return failed("invalid arg '%s' for %s: routing_key_but_no_dlx_defined", ArgDeadLetterKey, subject)
 	}
 	switch {
-	case !q.Quorum():
+	case !q.Quorum() && !q.IsStream():
 	case q.AutoDelete:
 		return failed("invalid property 'auto-delete' for %s", subject)
 	case q.IsExclusive():
@@ -253,6 +253,9 @@ func (q *Queue) DeadLetterExchange() (exchange Name, routingKey *string, ok bool
 
 // Configs returns the configs that make a topic and its share group behave as declared.
 func (q *Queue) Configs() (topic, group map[string]string) {
+	if q.IsStream() {
+		return q.streamConfigs(), nil
+	}
 	topic, group = queueing.ImpliedConfigs(q.Name.Topic())
 	topic["cleanup.policy"], topic["max.message.bytes"] = "ack", strconv.Itoa(maxRecordBytes)
 	if ms, ok := q.limit(ArgMessageTTL); ok {
@@ -296,6 +299,9 @@ func (q *Queue) argumentsInEffect(config func(name string) string) (found amqp.T
 		ArgMessageTTL: {"cleanup.policy", "retention.ms"}, ArgDeliveryLimit: {deliveryLimitConfig},
 		ArgMaxLength: {queueing.ConfigMaxMessages}, ArgMaxBytes: {queueing.ConfigMaxBytes},
 		ArgOverflow: {queueing.ConfigOverflow}, ArgMaxPriority: {queueing.ConfigMaxPriority},
+	}
+	if q.IsStream() {
+		configsOf = streamConfigsOf
 	}
 	differs := func(name string) bool { return config(name) != wanted[name] }
 	for _, f := range q.Arguments {

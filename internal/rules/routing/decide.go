@@ -127,10 +127,11 @@ func (s State) Reach(queue Name, connection Holder) *amqp.Error {
 	return nil
 }
 
-// ReachQueue is Reach, and also refuses a stream.
-func (s State) ReachQueue(queue Name, connection Holder) *amqp.Error {
-	if s.Kind(queue.Topic()) == StreamTopic {
-		return failed("%s is the stream %s: you can only bind it and publish to it", queue.AsQueue(), queue.Topic())
+// reachAsQueue is Reach, and also refuses a plain topic that AMQP has not declared as a stream.
+func (s State) reachAsQueue(queue Name, connection Holder) *amqp.Error {
+	if topic := queue.Topic(); s.Kind(topic) == StreamTopic && !s.Queue(topic).IsStream() {
+		return failed("%s is the topic %s: declare it with x-queue-type=stream, or delete it with `balsa topic delete`",
+			queue.AsQueue(), topic)
 	}
 	return s.Reach(queue, connection)
 }
@@ -264,7 +265,7 @@ func (p *planner) queue(q *Queue) *amqp.Error {
 		if p.Kind(topic) == NoTopic {
 			return nil
 		}
-		if err := p.ReachQueue(q.Name, p.Connection); err != nil {
+		if err := p.reachAsQueue(q.Name, p.Connection); err != nil {
 			return err
 		}
 		if p.Verb == DeleteUnused && p.InUse(topic) {
@@ -284,14 +285,20 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 		}
 		return p.putNew(edited(q, func(q *Queue) { q.Used = 0 }))
 	}
-	if err := p.ReachQueue(q.Name, p.Connection); err != nil {
+	reach, kind := p.reachAsQueue, q.kind()
+	if q.IsStream() && p.Kind(q.Name.Topic()) == StreamTopic {
+		reach = p.Reach
+	} else if q.IsStream() {
+		kind = classic
+	}
+	if err := reach(q.Name, p.Connection); err != nil {
 		return err
 	}
 	if current == nil { // another front end has created the queue, so it would not follow a new argument
 		if len(q.Policy) > 0 {
 			return failed("%s takes no policy, because it was not declared over AMQP", q.Name.AsQueue())
 		}
-		plain := &Queue{Durable: q.Durable, Arguments: amqp.Table{}.With(ArgQueueType, q.kind())}
+		plain := &Queue{Durable: q.Durable, Arguments: amqp.Table{}.With(ArgQueueType, kind)}
 		if p.Config != nil {
 			config := func(name string) string { return p.Config(q.Name.Topic(), name) }
 			plain.Arguments = append(plain.Arguments, q.argumentsInEffect(config)...)
@@ -390,7 +397,7 @@ func (p *planner) consumer(c *Consumer) *amqp.Error {
 		}
 		return nil
 	}
-	if err := p.ReachQueue(c.Queue, p.Connection); err != nil || p.Has(c) {
+	if err := p.Reach(c.Queue, p.Connection); err != nil || p.Has(c) {
 		return err
 	}
 	inUse := amqp.Errorf(amqp.AccessRefused, "%s %s", c.Queue.AsQueue(), inExclusiveUse)

@@ -3,6 +3,7 @@ package routing
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"balsa/internal/amqp"
 )
@@ -26,13 +27,17 @@ func (q *Queue) differsFrom(current *Queue) *amqp.Error {
 		return locked(q.Name)
 	}
 	subject, kind := q.Name.AsQueue(), q.kind()
-	if _, named := q.Arguments.Get(ArgQueueType); !named {
+	if _, named := q.Arguments.Get(ArgQueueType); !named && !current.IsStream() {
 		kind = current.kind() // the program may count on RabbitMQ's default_queue_type
+	}
+	rules := queueArguments
+	if current.IsStream() {
+		rules = slices.Concat(rules, streamArguments)
 	}
 	return cmp.Or(
 		differ(subject, "durable", q.Durable, current.Durable),
 		differ(subject, "auto_delete", q.AutoDelete, current.AutoDelete),
-		argumentsDiffer(subject, queueArguments,
+		argumentsDiffer(subject, rules,
 			q.Arguments.With(ArgQueueType, kind), current.Arguments.With(ArgQueueType, current.kind())),
 	)
 }

@@ -53,7 +53,7 @@ var foreignKeys = map[string][]string{
 		"max-age", "stream-max-segment-size-bytes", "initial-cluster-size", "max-priority", "queue-mode", "ha-mode",
 		"ha-params", "ha-sync-mode", "ha-promote-on-shutdown", "ha-promote-on-failure", "queue-master-locator",
 	},
-	"stream": {
+	stream: {
 		"expires", "message-ttl", "dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy",
 		"max-length", "max-in-memory-length", "max-in-memory-bytes", "max-priority", "overflow", "queue-mode",
 		"delivery-limit", "target-group-size", "ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-shutdown",
@@ -64,7 +64,7 @@ var foreignKeys = map[string][]string{
 // policyArguments are the arguments that a policy can set, by their names without "x-".
 var policyArguments = []string{
 	ArgMessageTTL, ArgExpires, ArgDeadLetterExchange, ArgDeadLetterKey, ArgMaxLength, ArgMaxBytes, ArgOverflow,
-	ArgDeliveryLimit, ArgConsumerTimeout,
+	ArgDeliveryLimit, ArgConsumerTimeout, ArgMaxAge, ArgSegmentBytes,
 }
 
 func (p *Policy) String() string {
@@ -105,7 +105,7 @@ func (p *Policy) Check() *amqp.Error {
 	if p.Operator && p.routes() {
 		return failed("%s cannot set a dead-letter or alternate exchange: use an ordinary policy", p)
 	}
-	rules := append([]argumentRule{{ArgConsumerTimeout, integer(0, maxMillis)}}, queueArguments...)
+	rules := slices.Concat([]argumentRule{{ArgConsumerTimeout, integer(0, maxMillis)}}, queueArguments, streamArguments)
 	return cmp.Or(checkArguments(p.String(), exchangeArguments, p.Definition),
 		checkArguments(p.String(), rules, p.arguments(classic)))
 }

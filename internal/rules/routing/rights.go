@@ -91,7 +91,11 @@ func (s State) Authorize(op Operation, user Rights, by Owner) (Operation, *amqp.
 	case *Exchange:
 		exists = s.Exchange(e.Name) != nil
 	case *Queue:
-		exists = s.Kind(e.Name.Topic()) != NoTopic
+		if exists = s.Kind(e.Name.Topic()) != NoTopic; e.IsStream() {
+			needed = withoutGroup(needed)
+		}
+	case *Consumer:
+		needed = s.ToRead(e.Queue)
 	}
 	repeats := exists && (op.Verb == Declare || op.Verb == Verify)
 	if repeats && lacking(user, needed...) != nil && Visible(op.Entry, user) {

@@ -31,6 +31,9 @@ func (c *conn) countWaiting(name routing.Name) (backlog, *amqp.Error) {
 
 func (c *conn) askForWaiting(topic string) (n backlog, _ error) {
 	ctx, queues := c.server.life, c.client.Queues
+	if c.server.state().Kind(topic) == routing.StreamTopic {
+		return c.countStored(topic)
+	}
 	groups, err := queues.Describe(ctx, topic)
 	if err == nil && len(groups[topic][topic]) == 0 && c.server.state().Queue(topic) != nil {
 		err = queues.Subscribe(ctx, topic, topic) // its declaration is under way, or was interrupted
@@ -38,12 +41,8 @@ func (c *conn) askForWaiting(topic string) (n backlog, _ error) {
 	if err != nil && !kafkaerr.IsDenied(err) {
 		return n, err
 	}
-	if len(groups[topic][topic]) == 0 { // a stream, or the client may not see the group
-		stored, err := queues.Stored(ctx, topic)
-		for _, p := range stored {
-			n.add(p.Messages)
-		}
-		return n, err
+	if len(groups[topic][topic]) == 0 { // the client may not see the group
+		return c.countStored(topic)
 	}
 	for _, partitions := range groups[topic] {
 		for _, p := range partitions {
@@ -55,4 +54,12 @@ func (c *conn) askForWaiting(topic string) (n backlog, _ error) {
 		}
 	}
 	return n, nil
+}
+
+func (c *conn) countStored(topic string) (n backlog, _ error) {
+	stored, err := c.client.Queues.Stored(c.server.life, topic)
+	for _, p := range stored {
+		n.add(p.Messages)
+	}
+	return n, err
 }

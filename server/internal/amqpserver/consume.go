@@ -53,9 +53,6 @@ func (ch *channel) consume(m *amqp.BasicConsume) *amqp.Error {
 		return ch.answer(ch.consumeReplies(tag, m.NoAck), m.NoWait, ok)
 	}
 	name, err := ch.openQueue(m.Queue)
-	if err == nil {
-		err = c.checkGroup(name)
-	}
 	if err != nil {
 		return err
 	}
@@ -64,6 +61,9 @@ func (ch *channel) consume(m *amqp.BasicConsume) *amqp.Error {
 		entry: routing.Consumer{Queue: name, ID: s.newHolder(), Exclusive: m.Exclusive}, unanswered: !m.NoWait,
 	}
 	if err := sub.readArguments(m.Arguments); err != nil {
+		return err
+	}
+	if err := sub.prepare(m.Arguments); err != nil {
 		return err
 	}
 	if err := ch.register(sub); err != nil {
@@ -168,7 +168,7 @@ func (c *consumer) follow(image *cluster.Image, wasAway bool) {
 	}
 	wasActive := c.active
 	if c.active = image.Routing.Active(&c.entry); c.active || image.Routing.Has(&c.entry) {
-		if err := c.open(image, c); err != nil {
+		if err := c.start(image); err != nil {
 			c.stop()
 			ch.failLater(err, consumeID)
 		}
@@ -181,7 +181,7 @@ func (c *consumer) follow(image *cluster.Image, wasAway bool) {
 	queueStays := slices.ContainsFunc(c.stop(), func(s *push.Session) bool {
 		return s.Topic.Name == own && !s.Deleted()
 	})
-	if wasAway || queueStays {
+	if wasAway || queueStays || c.stream.existsIn(image) {
 		ch.conn.failLocked(errTakenForDead, 0)
 		return
 	}

@@ -5,6 +5,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/server/cluster"
 	"balsa/server/internal/push"
 )
 
@@ -12,9 +13,10 @@ import (
 // push.Consumer.
 type consumer struct {
 	reader
-	tag   string
-	noAck bool
-	entry routing.Consumer
+	tag    string
+	noAck  bool
+	entry  routing.Consumer
+	stream *streamReader // fetches in place of the sessions; nil: it reads a queue
 
 	// Guarded by conn.mu:
 	unanswered bool // its client waits for consume-ok
@@ -79,8 +81,23 @@ func (c *consumer) Failed(from *push.Session, err error) {
 	}
 }
 
+// start begins to read the partitions that an image adds. The caller holds conn.mu.
+func (c *consumer) start(image *cluster.Image) *amqp.Error {
+	if c.stream != nil {
+		return c.stream.open(image)
+	}
+	return c.open(image, c)
+}
+
+// refresh follows a growth of the demand. The caller holds conn.mu.
+func (c *consumer) refresh() {
+	c.reader.refresh()
+	c.stream.wake()
+}
+
 // stop ends the deliveries, and returns the sessions that there were. The caller holds conn.mu.
 func (c *consumer) stop() []*push.Session {
 	c.stopped = true
+	c.stream.close()
 	return c.close()
 }

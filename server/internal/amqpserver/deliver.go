@@ -1,6 +1,8 @@
 package amqpserver
 
 import (
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
@@ -13,14 +15,19 @@ func contentOf(m *push.Message, from routing.Name, quorum bool) routing.Message 
 	if p := &content.Properties; quorum && m.Lock.DeliveryCount > 1 {
 		p.SetHeaders(p.Headers().With("x-delivery-count", int64(m.Lock.DeliveryCount-1)))
 	}
+	fitHeaders(&content.Properties, m.Record)
+	return content
+}
+
+// fitHeaders makes the properties of a record fit into a frame.
+func fitHeaders(p *amqp.Properties, of *kgo.Record) {
 	size := 0
-	for _, h := range m.Headers {
+	for _, h := range of.Headers {
 		size += fieldOverhead + len(h.Key) + len(h.Value)
 	}
-	if size > maxFrame/2 && len(content.Properties.Encode()) > maxFrame {
-		content.Properties.SetHeaders(fitting(content.Properties.Headers()))
+	if size > maxFrame/2 && len(p.Encode()) > maxFrame {
+		p.SetHeaders(fitting(p.Headers()))
 	}
-	return content
 }
 
 // fieldOverhead is the size of a string field without its name and value.

@@ -45,7 +45,7 @@ type gotten struct {
 func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
 	c := ch.conn
 	name, refused := ch.openQueue(m.Queue)
-	if refused != nil {
+	if refused = cmp.Or(refused, ch.server.refuseStream(name, "basic.get")); refused != nil {
 		return refused
 	}
 	if q := ch.server.state().Queue(name.Topic()); q.Quorum() && q.SingleActive() {

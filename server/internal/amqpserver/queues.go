@@ -30,12 +30,12 @@ func (ch *channel) openQueue(given string) (routing.Name, *amqp.Error) {
 	if err != nil {
 		return name, err
 	}
-	state, err := ch.conn.stateFor(routing.ToConsume(name)...)
+	state, err := ch.conn.stateFor(ch.server.state().ToRead(name)...)
 	if err != nil {
 		return name, err
 	}
 	ch.catchUp(name)
-	return name, state.ReachQueue(name, ch.conn.id)
+	return name, state.Reach(name, ch.conn.id)
 }
 
 // catchUpTimeout bounds catchUp, because publishes may wait for a full disk that the client is about
@@ -95,7 +95,7 @@ func (ch *channel) ensureQueue(name routing.Name, m *amqp.QueueDeclare) (waiting
 	case existed:
 		ch.catchUp(name)
 		waiting, err = c.countWaiting(name)
-	default:
+	case !s.isStream(name):
 		err = queueError(name, c.client.Queues.Subscribe(s.life, topic, topic))
 	}
 	if err != nil {
@@ -132,7 +132,7 @@ func (c *conn) createQueue(name routing.Name, m *amqp.QueueDeclare) *amqp.Error 
 
 func (ch *channel) purge(m *amqp.QueuePurge) *amqp.Error {
 	name, refused := ch.openQueue(m.Queue)
-	if refused != nil {
+	if refused = cmp.Or(refused, ch.server.refuseStream(name, "queue.purge")); refused != nil {
 		return refused
 	}
 	n, err := ch.conn.client.Queues.PurgeWaiting(ch.server.life, name.Topic())

@@ -65,6 +65,7 @@ func (ch *channel) finish(all []settlement) {
 		ch.server.traffic.countAck(s)
 		ch.unacked.remove(s.delivery)
 	}
+	all = ch.finishStreamed(all)
 	refund(all, false)
 	ch.queueSettlements(all...)
 }

@@ -123,6 +123,9 @@ func (t *traffic) countAck(s settlement) {
 }
 
 func (d *delivery) queueKey() queueKey {
+	if d.isStreamed() {
+		return keyOf(d.consumer.stream.topic)
+	}
 	r := d.from.Receipt(d.lock)
 	return queueKey{r.Topic, r.TopicID}
 }

@@ -45,7 +45,7 @@ func withoutExclusive(image *cluster.Image) *cluster.Image {
 func dropRouting(image *cluster.Image, topics []string) {
 	image.GroupConfigs, image.Owners = maps.Clone(image.GroupConfigs), maps.Clone(image.Owners)
 	for _, name := range topics {
-		if image.Routing.Queue(name) != nil {
+		if q := image.Routing.Queue(name); q != nil && !q.IsStream() {
 			delete(image.GroupConfigs, name)
 			delete(image.Owners, name)
 		}

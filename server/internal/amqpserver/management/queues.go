@@ -180,6 +180,9 @@ func (r *request) describeQueue(c *census, q *queue) object {
 	if d := q.declared; d != nil {
 		row["durable"], row["auto_delete"], row["arguments"] = d.Durable, d.AutoDelete, d.Arguments
 	}
+	if d := q.declared; d != nil {
+		addPolicies(row, d.Policy, d.Applied)
+	}
 	if q.stream {
 		row["type"] = "stream"
 	} else if q.declared.Quorum() {
