@@ -122,9 +122,6 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 	}
 	daemon.Prepare(logger)
 	defer runtime.KeepAlive(daemon.Ballast())
-	releasing, stopReleasing := context.WithCancel(ctx)
-	defer stopReleasing()
-	go daemon.ReleaseAfterGrowth(releasing)
 	if err := enroll(ctx, &cfg, logger); err != nil {
 		return err
 	}
