@@ -107,6 +107,8 @@ func TestQueuesByTheirOwnNames(t *testing.T) {
 	s.says("", "queue describe dokus.dlq --vhost /dokus", "queue dokus.dlq in vhost /dokus (topic "+topic+")")
 	s.says("", "queue stats --vhost /dokus", "dokus.dlq  /dokus", "!plain")
 	s.says("", "queue stats -o json", `"queue": "`+topic, `"amqp_name": "dokus.dlq"`, `"vhost": "/dokus"`)
+	s.must(`{"queues":[{"vhost":"v","name":"log","arguments":{"x-queue-type":"stream"}}]}`, "import", "rabbitmq", "-")
+	s.says("", "queue describe log --vhost v", "is a stream", "balsa topic describe v--log")
 	s.says("", "topic list", "for AMQP dokus.dlq in vhost /dokus")
 	s.commands("queue list", "queue list --vhost /", "queue send mail:out two", "queue pause a--b --vhost /",
 		"queue stats dokus.dlq", "queue stats dokus.dlq --vhost shop", "queue stats mail:in",

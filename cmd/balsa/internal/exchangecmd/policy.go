@@ -50,8 +50,9 @@ func (c *policySetCmd) Help() string {
 that were declared over AMQP or imported, and to later ones. A lower limit or TTL removes messages.
 
 Keys: dead-letter-exchange, dead-letter-routing-key, message-ttl, expires, max-length, max-length-bytes,
-overflow, delivery-limit, consumer-timeout and alternate-exchange. As in RabbitMQ, a classic queue
-skips a policy that has delivery-limit.`
+overflow, delivery-limit, consumer-timeout and alternate-exchange; for streams max-age,
+max-length-bytes and stream-max-segment-size-bytes. As in RabbitMQ, a classic queue skips a policy
+that has delivery-limit.`
 }
 
 func (c *policySetCmd) parse() (*routing.Policy, error) {

@@ -106,6 +106,13 @@ func (q *queueClient) explain(ctx context.Context, err error) error {
 		names, _ := q.Names(ctx)
 		return cli.NotFound("queue", missing.Queue, names)
 	}
+	if other, ok := errors.AsType[*queue.NotQueueError](err); ok {
+		topology, _ := routing.Describe(ctx, q.kafka.Request)
+		if declared := topology.Queue(other.Topic); declared.IsStream() {
+			return cli.Failf("use `balsa topic describe "+other.Topic+"` and `balsa consume`",
+				"%s is a stream", declared.Name.AsQueue())
+		}
+	}
 	if none, ok := errors.AsType[*queue.NoDeadLettersError](err); ok {
 		if exchange := q.deadLetterExchange(ctx, none.Queue); exchange != "" {
 			return cli.Failf("`balsa exchange describe` shows its queues; name the one that keeps them",
