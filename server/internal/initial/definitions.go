@@ -19,7 +19,7 @@ func ReadDefinitions(path string) (*rabbitmq.Plan, error) {
 	if path == "" {
 		return nil, nil //nolint:nilnil // the setting is optional
 	}
-	file, err := os.Open(path)
+	file, err := os.Open(path) //nolint:forbidigo // it is configuration, outside the data directory
 	if err != nil {
 		return nil, err
 	}
