@@ -107,17 +107,22 @@ func (s *Server) Run(ctx context.Context) error {
 		s.logger.Warn("closed connections of clients without an answer", "err", drainErr)
 	}
 	answering.Wait()
+	s.stopMonitoring(grace)
+	stop()
+	wg.Wait()
+	err = errors.Join(err, foreign, s.prepareRejoin(refusal), s.Close())
+	s.logger.Info("stopped")
+	return err
+}
+
+// stopMonitoring closes the admin port and the management API.
+func (s *Server) stopMonitoring(grace context.Context) {
 	if err := s.frontEnds.admin.Shutdown(grace); err != nil {
 		s.logger.Warn("closed connections of the admin port without an answer", "err", err)
 	}
 	if err := s.frontEnds.management.Shutdown(grace); err != nil {
 		s.logger.Warn("closed connections of the management API without an answer", "err", err)
 	}
-	stop()
-	wg.Wait()
-	err = errors.Join(err, foreign, s.prepareRejoin(refusal), s.Close())
-	s.logger.Info("stopped")
-	return err
 }
 
 // serve starts the replicas and answers clients until ctx ends. WatchCluster closes asked.

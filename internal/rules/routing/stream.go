@@ -47,7 +47,7 @@ func ParseAge(text string) (_ time.Duration, ok bool) {
 	if err != nil || unit == 0 {
 		return 0, false
 	}
-	return min(time.Duration(n), math.MaxInt64/unit) * unit, true
+	return time.Duration(min(n, uint64(math.MaxInt64/unit))) * unit, true
 }
 
 func maxAge(value any) string {
