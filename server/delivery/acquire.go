@@ -30,6 +30,8 @@ type AcquireArgs struct {
 	Abandons bool
 	// Peers are the other consumers of a standing fetch. A hand-off leaves each its part of the batch.
 	Peers int
+	// Leased lets the lock end at the next whole second, so that more records share a run of the state.
+	Leased bool
 }
 
 // Records are acquired records. The field Records has their batches, which may have other records,
@@ -159,8 +161,12 @@ func countRecords(acquired []share.Acquisition) (n int) {
 
 // acquireArgs returns the arguments for s.leader, without batches. The caller holds e.mu.
 func (e *Engine) acquireArgs(s *sharePartition, a *AcquireArgs) share.AcquireArgs {
+	now, lock := e.Now().UnixMilli(), clampLock(a.Lock)
+	if a.Leased {
+		lock += 999 - (now+lock+999)%1000
+	}
 	return share.AcquireArgs{
-		Member: a.Member, Now: e.Now().UnixMilli(), Policy: s.policy, LockMs: clampLock(a.Lock),
+		Member: a.Member, Now: now, Policy: s.policy, LockMs: lock,
 		MaxRecords: a.MaxRecords, BatchSize: a.BatchSize, RecordLimit: a.RecordLimit, KeyRecords: a.KeyRecords, Others: a.Others,
 	}
 }

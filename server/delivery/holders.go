@@ -115,9 +115,6 @@ func (e *Engine) Extend(group string, members []string, lock time.Duration) {
 // ReleaseHolders releases the records of each member for which ended returns true, in all groups. ended
 // must not call the Engine. ReleaseHolders does not wait, and does nothing unless this replica leads.
 func (e *Engine) ReleaseHolders(ended func(group, member string) bool) {
-	if _, err := e.Log.Leadership(); err != nil {
-		return
-	}
 	for _, group := range e.replicated.withLocks() {
 		e.releaseHoldersOf(group, ended)
 	}

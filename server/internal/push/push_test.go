@@ -229,7 +229,9 @@ func TestLostCallsRepeatNothing(t *testing.T) {
 				clients = append(clients, w.consume(1+id%3, 3, Profile{}))
 			}
 			w.change(func() {
-				w.loses = func(_, _ raft.NodeID, _ uint8) (_, _ bool) { return faults.IntN(8) == 0, faults.IntN(8) == 0 }
+				w.loses = func(_, _ raft.NodeID, _ uint8) (_, _ bool) {
+					return faults.IntN(8) == 0, faults.IntN(8) == 0
+				}
 			})
 			for range 300 {
 				switch c := clients[steps.IntN(len(clients))]; steps.IntN(20) {

@@ -188,7 +188,7 @@ func (p *pusher) argumentsFor(r *recipient) (_ delivery.AcquireArgs, ok bool) {
 	return delivery.AcquireArgs{
 		Group: p.group, Member: r.member, MaxRecords: min(r.credit(), maxParcelRecords), RecordLimit: true,
 		MaxBytes: min(maxBytes, maxParcelBytes), MinOne: true, Lock: lockTime, Memory: p.memory,
-		StateEpoch: p.stateEpoch,
+		StateEpoch: p.stateEpoch, Leased: true,
 	}, err == nil && wait <= 0
 }
 

@@ -9,53 +9,75 @@ import (
 
 // leaderLink is this process's lease at another node, or at its own. Service.mu guards it.
 type leaderLink struct {
-	renewal  renewal
-	renewing bool
+	renewal          renewal
+	renewing, failed bool
+	sessions         map[uint64]int // that are attached there, by their leases
 }
 
-// followLeaders renews the lease at each node to which a session is attached. A session whose leader or
-// lease has changed attaches again.
-func (s *Service) followLeaders() {
-	leases := map[raft.NodeID][]uint64{} // under which the sessions are attached
-	s.detachIf(func(session *Session, at *place) bool {
-		if !slices.Contains(leases[at.node], at.lease) {
-			leases[at.node] = append(leases[at.node], at.lease)
+// moveTo notes where a session is attached; nil: nowhere.
+func (s *Session) moveTo(to *place) {
+	from, service := s.place.Swap(to), s.service
+	service.mu.Lock()
+	defer service.mu.Unlock()
+	if from != nil {
+		sessions := service.leaders[from.node].sessions
+		if sessions[from.lease]--; sessions[from.lease] == 0 {
+			delete(sessions, from.lease)
 		}
-		return session.leader().Leader != at.node
-	})
+	}
+	if to == nil {
+		return
+	}
+	if service.leaders[to.node] == nil {
+		service.leaders[to.node] = &leaderLink{renewal: renewal{process: service.process}, sessions: map[uint64]int{}}
+	}
+	service.leaders[to.node].sessions[to.lease]++
+}
+
+// renewAll renews the lease at each node to which a session is attached. A node that answers names the
+// sessions whose partitions it no longer leads. Only those of a silent node look for their leaders.
+func (s *Service) renewAll() {
+	var silent []raft.NodeID
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	for node, used := range leases {
-		link := s.leaders[node]
-		if link == nil {
-			link = &leaderLink{renewal: renewal{process: s.process}}
-			s.leaders[node] = link
+	for node, link := range s.leaders {
+		if len(link.sessions) == 0 {
+			continue
+		}
+		if link.renewing || link.failed {
+			silent = append(silent, node)
 		}
 		if !link.renewing {
 			link.renewing = true
-			go s.renewAt(node, link, link.renewal, used)
+			go s.renewAt(node, link, link.renewal)
 		}
+	}
+	s.mu.Unlock()
+	if len(silent) > 0 {
+		s.detachIf(func(session *Session, at *place) bool {
+			return slices.Contains(silent, at.node) && session.leader().Leader != at.node
+		})
 	}
 }
 
-func (s *Service) renewAt(node raft.NodeID, link *leaderLink, r renewal, used []uint64) {
+func (s *Service) renewAt(node raft.NodeID, link *leaderLink, r renewal) {
 	answer, err := peer.Call(s.life, s.Peers, node, leaseService, r)
-	if err == nil { // otherwise the next renewal tells whether the lease has ended meanwhile
-		for _, dropped := range answer.dropped {
-			s.detachEpoch(dropped)
-		}
-		if len(used) > 1 || used[0] != answer.lease {
-			s.detachIf(func(_ *Session, at *place) bool { return at.node == node && at.lease != answer.lease })
-		}
-		r.lease, r.notices = answer.lease, answer.notices
-	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	link.renewal, link.renewing = r, false
+	if link.renewing, link.failed = false, err != nil; err != nil { // the next renewal tells of the lease
+		s.mu.Unlock()
+		return
+	}
+	link.renewal.lease, link.renewal.notices = answer.lease, answer.notices
+	lapsed := len(link.sessions) > 1 || link.sessions[answer.lease] == 0
+	s.mu.Unlock()
+	for _, dropped := range answer.dropped {
+		s.detachEpoch(dropped)
+	}
+	if lapsed {
+		s.detachIf(func(_ *Session, at *place) bool { return at.node == node && at.lease != answer.lease })
+	}
 }
 
-// detachIf makes some of the attached sessions attach again. moved runs without their locks, which a
-// thousand idle consumers would otherwise feel.
+// detachIf makes some of the attached sessions attach again. moved runs without their locks.
 func (s *Service) detachIf(moved func(*Session, *place) bool) {
 	s.mu.Lock()
 	sessions := make([]*Session, 0, len(s.sessions))

@@ -77,7 +77,7 @@ func New(c Config) *Service {
 }
 
 const (
-	// tickInterval is how often leases are renewed and checked, and sessions look for a new leader.
+	// tickInterval is how often leases are renewed and checked.
 	tickInterval = 250 * time.Millisecond
 	// sweepInterval is how often the node visits its partitions.
 	sweepInterval = 5 * time.Second
@@ -100,7 +100,7 @@ func (s *Service) Run(ctx context.Context) {
 		if !timers.Sleep(ctx, tickInterval) {
 			return
 		}
-		s.followLeaders()
+		s.renewAll()
 		if ended := s.expireLeases(); len(ended) > 0 {
 			sweeps.Go(func() { s.endLeases(ended) })
 		}
@@ -124,6 +124,10 @@ func notify(c chan<- struct{}) {
 // sweep extends the locks of attached sessions, and releases those of ended leases. It finds the
 // locks that this node has inherited from another leader.
 func (s *Service) sweep() {
+	// A leader that was replaced may still answer, if it hears nothing of that.
+	s.detachIf(func(session *Session, at *place) bool {
+		return at.node != s.process.node && session.leader().Leader != at.node
+	})
 	for _, p := range s.allPushers() {
 		p.extendLocks()
 	}

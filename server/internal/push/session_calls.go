@@ -57,7 +57,7 @@ func (s *Session) isOver() bool {
 
 func (s *Session) finish() {
 	s.ended, s.closing = true, true
-	s.place.Store(nil)
+	s.moveTo(nil)
 	s.signalAttached()
 	s.service.mu.Lock()
 	defer s.service.mu.Unlock()
@@ -114,7 +114,7 @@ func (s *Session) sendDemand() bool {
 
 // attach begins a new epoch. It returns false if it has failed.
 func (s *Session) attach() bool {
-	s.place.Store(nil)
+	s.moveTo(nil)
 	leader := s.leader()
 	if leader.Leader == raft.NoNode {
 		s.Consumer.Failed(s, kerr.LeaderNotAvailable)
@@ -144,7 +144,7 @@ func (s *Session) attach() bool {
 		s.finish()
 		return true
 	}
-	s.place.Store(&place{leader.Leader, answer.lease, s.epoch})
+	s.moveTo(&place{leader.Leader, answer.lease, s.epoch})
 	if !s.detached {
 		s.signalAttached()
 	}

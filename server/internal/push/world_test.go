@@ -54,7 +54,8 @@ type node struct {
 func newWorld(t *testing.T) *world {
 	plog, _, err := log.Open("log", log.Options{FS: vfs.NewMem(), Config: log.Config{SegmentBytes: 64 << 20}})
 	w := &world{
-		T: t, image: cluster.NewImage(), topic: &cluster.Topic{Name: group, ID: cluster.TopicID{9}}, plog: plog, epoch: 1,
+		T: t, image: cluster.NewImage(), topic: &cluster.Topic{Name: group, ID: cluster.TopicID{9}},
+		plog: plog, epoch: 1,
 		nodes: map[raft.NodeID]*node{}, refuses: map[raft.NodeID]bool{}, calls: map[uint8]int{},
 	}
 	w.must(err)
@@ -226,7 +227,8 @@ func (c *client) Failed(_ *Session, err error)  { c.err = err }
 func (c *client) Deliver(_ *Session, messages []Message) int {
 	messages = messages[:min(len(messages), c.Demand(nil).Messages)]
 	for _, m := range messages {
-		c.got, c.held = append(c.got, fmt.Sprintf("%d/%d", m.Offset, m.Lock.DeliveryCount)), append(c.held, m.Lock)
+		c.got = append(c.got, fmt.Sprintf("%d/%d", m.Offset, m.Lock.DeliveryCount))
+		c.held = append(c.held, m.Lock)
 	}
 	return len(messages)
 }
@@ -244,7 +246,8 @@ func (c *client) acceptAll() {
 	c.Lock()
 	defer c.Unlock()
 	for _, l := range c.held {
-		ack := share.Ack{First: l.Offset, Last: l.Offset, Types: []share.AckType{share.Accept}, Delivery: l.DeliveryCount}
+		ack := share.Ack{First: l.Offset, Last: l.Offset, Delivery: l.DeliveryCount}
+		ack.Types = []share.AckType{share.Accept}
 		_, err := c.world.engine.Acknowledge(delivery.AcknowledgeArgs{
 			Group: group, Member: c.session.member, Acks: []share.Ack{ack},
 		})
