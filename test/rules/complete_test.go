@@ -18,6 +18,7 @@ var notRules = texts{
 	"they belong to the command, not the queue": "create--help create--version create--brokers create--timeout " +
 		"create--output send--help send--version send--brokers send--timeout send--output send--ids send--quiet",
 	"they are other spellings of a filter or a key": "create--pattern create--on send--key-separator",
+	"they are other spellings of the queue's name":  "create--vhost send--vhost",
 	"they are dimensions of the table":              "create--partitions share.schedule",
 	"TestSetup plays them":                          "create--if-not-exists create--no-dead-letters",
 	"each replica and group has the same rules":     "create--replicas create--group",
