@@ -23,6 +23,7 @@ func TestAMQPPush(t *testing.T) {
 	for name, test := range map[string]func(amqpNode){
 		"py-amqp's prefetch":        amqpNode.prefetchOfPyAMQP,
 		"consumer timeout":          amqpNode.consumerTimeout,
+		"timeout of a later policy": amqpNode.timeoutOfALaterPolicy,
 		"partitions take turns":     amqpNode.partitionsTakeTurns,
 		"queues take turns":         amqpNode.queuesTakeTurns,
 		"partitions that come late": amqpNode.latePartitions,
@@ -77,6 +78,22 @@ func (n amqpNode) consumerTimeout() {
 		}
 		n.wantBodies(name, "job")
 	}
+}
+
+func (n amqpNode) timeoutOfALaterPolicy() {
+	n.declareWith("hung", "job")
+	n.Do(&amqp.BasicGet{Queue: "hung"})
+	results, err := routing.Do(n.Context(), n.server.Client(n.server.self()).Request, routing.Operation{
+		Entry: &routing.Policy{
+			Name: routing.Name{VHost: "/", Name: "timeout"}, Pattern: "^hung$", ApplyTo: "queues",
+			Definition: amqp.Table{}.With("consumer-timeout", int64(1)),
+		},
+	})
+	if n.must(err); results[0] != nil {
+		n.Fatal(results[0])
+	}
+	_, err = n.Reply()
+	wantReplyCode(n.T, err, amqp.PreconditionFailed)
 }
 
 // wantTurns acknowledges messages one by one. Each source has the same number of them, with its name

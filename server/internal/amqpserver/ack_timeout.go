@@ -8,15 +8,21 @@ type ackTimer struct {
 	due   time.Time // zero: it is not set
 }
 
+// checkPause is the least time between two checks by the timer, because each visits all unacknowledged
+// messages.
+const checkPause = 100 * time.Millisecond
+
 // watchAck makes sure that the timer fires when a delivery is overdue. The caller holds conn.mu.
-func (ch *channel) watchAck(d *delivery) {
+func (ch *channel) watchAck(d *delivery, timeout time.Duration) {
 	t := &ch.ackTimer
-	if d.timeout == 0 {
-		return
-	}
-	if due := d.sent.Add(d.timeout); t.due.IsZero() || due.Before(t.due) {
+	if due := d.sent.Add(timeout); timeout > 0 && (t.due.IsZero() || due.Before(t.due)) {
 		t.stop()
-		t.timer, t.due = time.AfterFunc(time.Until(due), ch.checkAcks), due
+		t.due = due
+		t.timer = time.AfterFunc(max(time.Until(due), checkPause), func() {
+			ch.conn.mu.Lock()
+			defer ch.conn.mu.Unlock()
+			ch.checkAcks()
+		})
 	}
 }
 
@@ -27,25 +33,26 @@ func (t *ackTimer) stop() {
 	*t = ackTimer{}
 }
 
-// checkPause is the least time between two checks, because each visits all unacknowledged messages.
-const checkPause = 100 * time.Millisecond
-
+// checkAcks applies the present timeouts, so a changed policy also holds for messages that were delivered
+// before. The caller holds conn.mu.
 func (ch *channel) checkAcks() {
-	time.Sleep(checkPause)
-	ch.conn.mu.Lock()
-	defer ch.conn.mu.Unlock()
 	ch.ackTimer.stop()
+	var of *reader
+	var timeout time.Duration
 	now := time.Now()
 	for _, d := range ch.unacked.list {
-		if d.done || d.timeout == 0 {
+		if d.done {
 			continue
 		}
-		if now.Sub(d.sent) >= d.timeout {
+		if d.reader != of {
+			of, timeout = d.reader, d.reader.currentRules().timeout
+		}
+		if timeout > 0 && now.Sub(d.sent) >= timeout {
 			ch.failLater(failed("delivery acknowledgement on channel %d timed out. Timeout value used: %d ms. "+
 				"This timeout value can be configured, see consumers doc guide to learn more",
-				ch.number, d.timeout.Milliseconds()), 0)
+				ch.number, timeout.Milliseconds()), 0)
 			return
 		}
-		ch.watchAck(d)
+		ch.watchAck(d, timeout)
 	}
 }

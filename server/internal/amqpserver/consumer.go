@@ -57,7 +57,7 @@ func (c *consumer) Deliver(from *push.Session, messages []push.Message) (taken i
 			c.starve(len(m.Value))
 			return i
 		}
-		d := &delivery{from: from, lock: m.Lock, lingers: rules.lingers, timeout: rules.timeout, sent: now}
+		d := &delivery{from: from, lock: m.Lock, lingers: rules.lingers, reader: &c.reader, sent: now}
 		if d.final = c.noAck && rules.exclusive; !c.noAck {
 			d.consumer = c
 		}

@@ -58,6 +58,6 @@ func (ch *channel) track(d *delivery, noAck bool) (tag uint64) {
 		ch.shared.used++
 	}
 	ch.unacked.add(d)
-	ch.watchAck(d)
+	ch.watchAck(d, d.reader.currentRules().timeout)
 	return d.tag
 }

@@ -211,7 +211,7 @@ func (g *getter) Deliver(from *push.Session, messages []push.Message) (taken int
 	}
 	rules := g.currentRules()
 	g.got = &gotten{
-		&delivery{from: from, lock: m.Lock, timeout: rules.timeout, sent: time.Now()},
+		&delivery{from: from, lock: m.Lock, reader: &g.reader, sent: time.Now()},
 		contentOf(m, g.queue, rules.quorum),
 	}
 	g.got.content.Body = slices.Clone(m.Value)

@@ -243,7 +243,7 @@ func (r *streamReader) send(record *kgo.Record) {
 		p.Set(amqp.DeliveryMode, "1")
 	}
 	fitHeaders(p, record)
-	d := &delivery{consumer: c, timeout: c.currentRules().timeout, sent: time.Now()}
+	d := &delivery{consumer: c, reader: &c.reader, sent: time.Now()}
 	ch.server.traffic.countDelivery(d, true, false)
 	c.answer()
 	ch.conn.sendContent(ch.number, &amqp.BasicDeliver{

@@ -15,7 +15,7 @@ type delivery struct {
 	lock     push.Lock
 	consumer *consumer // whose prefetch it uses; nil: none
 	sent     time.Time
-	timeout  time.Duration // for its acknowledgement; 0: none
+	reader   *reader // that has got it
 
 	inTransaction bool // it is acknowledged, but not committed
 	lingers       bool // see mayLinger

@@ -83,6 +83,7 @@ func (c *conn) follow(wasAway bool) {
 		for _, sub := range ch.consumers {
 			sub.follow(image, wasAway)
 		}
+		ch.checkAcks()
 	}
 }
 
