@@ -13,7 +13,7 @@ import (
 
 // ackLinger is how long acknowledgements gather. basic.ack has no answer, so no client waits for it,
 // and a commit for each one would delay the messages that are published meanwhile.
-const ackLinger = 20 * time.Millisecond
+const ackLinger = 100 * time.Millisecond
 
 // finalLinger takes its place for the messages of an exclusive queue that need no acknowledgement. They
 // cannot return, because the queue ends with its connection. So a broadcast to many such queues can send
