@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/platform"
+	"balsa/internal/rules/routing"
 	"balsa/server/config"
 	"balsa/test/harness"
 	"balsa/test/harness/amqpclient"
@@ -52,6 +53,30 @@ func TestAMQPDefinitionsAtStart(t *testing.T) {
 	n.Send(1, &amqp.BasicReject{Tag: n.Do(&amqp.BasicGet{Queue: "later"}).Method.(*amqp.BasicGetOK).Tag})
 	n.Do(&amqp.BasicConsume{Queue: "parked"})
 	n.wantDelivery("rejected")
+}
+
+// A time to live from a policy holds for the messages and dead letters that arrive while it applies.
+func TestAMQPPolicyTTLSparesTheBacklog(t *testing.T) {
+	s, _ := launch(t, platform.OS(), configWithAMQP(t))
+	n := connectAMQP(t, s)
+	n.declareWith("first", "old")
+	n.declareWith("second", "older")
+	n.declareWith("parked")
+	for from, to := range map[string]string{"first": "second", "second": "parked"} {
+		results, err := routing.Do(t.Context(), s.Client(s.self()).Request, routing.Operation{Entry: &routing.Policy{
+			Name: routing.Name{VHost: "/", Name: from}, Pattern: from, ApplyTo: "queues",
+			Definition: amqp.Table{}.With("message-ttl", int64(1)).With("dead-letter-exchange", "").
+				With("dead-letter-routing-key", to),
+		}})
+		if err != nil || results[0] != nil {
+			t.Fatal(err, results)
+		}
+	}
+	n.must(n.Publish(amqpclient.Message{Key: "first", Body: "new"}))
+	n.Do(&amqp.BasicConsume{Queue: "parked"})
+	n.wantDelivery("new")
+	n.wantBodies("first", "old")
+	n.wantBodies("second", "older")
 }
 
 func TestMalformedDefinitionsStopTheStart(t *testing.T) {

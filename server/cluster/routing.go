@@ -134,6 +134,9 @@ func (d *Decider) configureQueue(c *creation, q *routing.Queue) (records []Recor
 		if before.Quorum() && len(before.Policy) > 0 && before.Applied.IsZero() && !q.Applied.IsZero() {
 			oldTopic[queueing.ConfigOverflow] = "unknown" // release 0.4 preferred the argument to the policy
 		}
+		for _, config := range q.OutgrownConfigs(before, c.img.TopicsByName[name].Configs) {
+			oldTopic[config] = "unknown"
+		}
 		records, f = d.reconfigure(c.img, resourceKey{kmsg.ConfigResourceTypeTopic, name}, oldTopic, topic)
 	} else {
 		records, f = d.createQueue(c, q, topic)

@@ -232,9 +232,10 @@ func (q *Queue) ConsumerTimeout() time.Duration {
 	return time.Duration(min(max(ms, 0), maxMillis)) * time.Millisecond
 }
 
-// OutlivesMessages says whether x-message-ttl ends no later than x-expires.
+// OutlivesMessages says whether x-message-ttl ends no later than x-expires. A policy does not count,
+// because older messages may never expire.
 func (q *Queue) OutlivesMessages() bool {
-	ms, ok := q.limit(ArgMessageTTL)
+	ms, ok := q.Arguments.Int(ArgMessageTTL)
 	return ok && ms <= q.Expires().Milliseconds()
 }
 
@@ -258,7 +259,7 @@ func (q *Queue) Configs() (topic, group map[string]string) {
 	}
 	topic, group = queueing.ImpliedConfigs(q.Name.Topic())
 	topic["cleanup.policy"], topic["max.message.bytes"] = "ack", strconv.Itoa(maxRecordBytes)
-	if ms, ok := q.limit(ArgMessageTTL); ok {
+	if ms, ok := q.Arguments.Int(ArgMessageTTL); ok { // for that of a policy, see PolicyTTL
 		topic["cleanup.policy"], topic["retention.ms"] = "ack,delete", strconv.FormatInt(ms, 10)
 		topic["retention.bytes"] = "-1" // a broker's default must not delete messages
 	}

@@ -159,14 +159,15 @@ func (ch *channel) forward(p *publishing) {
 		if t == nil {
 			continue
 		}
-		var level string
+		q, level := image.Routing.Queue(t.Name), ""
 		if p.Properties.Has(amqp.Priority) {
-			level = p.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
+			level = p.PriorityIn(q, t.Configs)
 		}
+		copied := routing.WithTTL(routing.WithPriority(record, level), q.PolicyTTL())
 		c.beginSending(p.bytes)
 		p.pending++
 		s.traffic.countCopy(p, t)
-		s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, routing.WithPriority(record, level), queue})
+		s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, copied, queue})
 	}
 	p.answered()
 	ch.flushConfirms()

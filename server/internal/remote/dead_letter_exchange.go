@@ -45,6 +45,12 @@ func (l *DeadLetters) writeToExchange(ctx context.Context, from cluster.TopicPar
 	return nil
 }
 
+// terms are what differs between the copies of a dead letter in several queues.
+type terms struct {
+	priority string
+	ttl      int64
+}
+
 // route adds a dead letter to the records of its destinations.
 func (l *DeadLetters) route(
 	image *cluster.Image, q *routing.Queue, letter *batch.Record, byTopic map[string][]batch.Record,
@@ -66,7 +72,7 @@ func (l *DeadLetters) route(
 	}
 	record, dropped := m.Record(route), "no binding matches"
 	own, _ := routing.LinkOf(q)
-	byPriority := map[string]batch.Record{} // queues share their records
+	shared := map[terms]batch.Record{} // queues share their records
 	for _, queue := range route.Queues {
 		t := image.TopicsByName[name.Sibling(queue).Topic()]
 		switch link := (routing.Link{From: q.Name, To: name.Sibling(queue), Owner: own.Owner}); {
@@ -77,14 +83,16 @@ func (l *DeadLetters) route(
 			l.warnOfDrop(q, "they would circle for ever through "+queue)
 			dropped = ""
 		default:
-			level := m.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
+			to := image.Routing.Queue(t.Name)
+			in := terms{m.PriorityIn(to, t.Configs), to.PolicyTTL()}
 			if !m.Properties.Has(amqp.Priority) {
-				level = ownPriority(letter)
+				in.priority = ownPriority(letter)
 			}
-			if _, ok := byPriority[level]; !ok {
-				byPriority[level] = withOrigin(origin, routing.WithPriority(record, level), letter.Timestamp)
+			if _, ok := shared[in]; !ok {
+				copied := routing.WithTTL(routing.WithPriority(record, in.priority), in.ttl)
+				shared[in] = withOrigin(origin, copied, letter.Timestamp)
 			}
-			byTopic[t.Name], dropped = append(byTopic[t.Name], byPriority[level]), ""
+			byTopic[t.Name], dropped = append(byTopic[t.Name], shared[in]), ""
 		}
 	}
 	switch {
