@@ -60,9 +60,21 @@ func (p *planner) follow(entry Entry, changed *Policy) *amqp.Error {
 	if e, ok := next.(*Exchange); ok && isBuiltIn(e.Name) && len(e.Policy) == 0 {
 		p.remove(e)
 	} else if err == nil {
-		p.put(next)
+		p.putGoverned(next)
 	}
 	return err
+}
+
+// putGoverned stores an entry with new arguments from policies. If they make an existing queue expire,
+// that counts as a use. Otherwise it would get the extra time of a queue that is still being declared.
+func (p *planner) putGoverned(next Entry) {
+	if q, ok := next.(*Queue); ok && q.Expires() > 0 {
+		if before := p.Queue(q.Name.Topic()); before != nil && before.Expires() == 0 {
+			p.use(q)
+			return
+		}
+	}
+	p.put(next)
 }
 
 // governed returns the fields that a queue and an exchange have for policies.
@@ -137,7 +149,7 @@ func (s *State) WithPolicies(entry Entry) (Entry, *amqp.Error) {
 func (p *planner) putNew(entry Entry) *amqp.Error {
 	next, err := p.WithPolicies(WithoutApplied(entry))
 	if err == nil {
-		p.put(next)
+		p.putGoverned(next)
 	}
 	return err
 }

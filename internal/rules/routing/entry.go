@@ -72,7 +72,7 @@ type Queue struct {
 	Applied             Applied
 	Owner               Owner // for the dead-letter exchange
 	// Used is the version of the metadata at the last use that x-expires counts. It is 0 until a
-	// client has finished declaring the queue.
+	// client has finished declaring the queue, or a later policy makes it expire.
 	Used uint64
 }
 

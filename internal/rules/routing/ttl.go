@@ -42,7 +42,8 @@ func WithTTL(r *kgo.Record, ms int64) *kgo.Record {
 		}
 		next.Headers = append(next.Headers, h)
 	}
-	next.Headers = append(next.Headers, kgo.RecordHeader{Key: queueing.TTLHeader, Value: strconv.AppendInt(nil, ms, 10)})
+	value := strconv.AppendInt(nil, ms, 10)
+	next.Headers = append(next.Headers, kgo.RecordHeader{Key: queueing.TTLHeader, Value: value})
 	return &next
 }
 
