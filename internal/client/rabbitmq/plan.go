@@ -122,7 +122,8 @@ func (p *planner) addVHosts(d *definitions) {
 		if p.wants(&v.Name) && kind != classic {
 			p.defaults[v.Name] = kind
 			p.notes = append(p.notes, fmt.Sprintf("vhost '%s' has no default queue type here: "+
-				"later queues follow the rules of %s only with x-queue-type", v.Name, kind))
+				"later queues follow the rules of %s only with x-queue-type, and policies for that type "+
+				"miss the queues that are declared without it", v.Name, kind))
 		}
 	}
 }
