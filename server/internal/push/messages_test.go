@@ -34,7 +34,10 @@ func messages() []messagetest.Example {
 			Name: "parcel", Hex: "01016d0201050102040662",
 			Message: &parcel{session, true, 5, []share.Acquisition{{First: 1, Last: 2, DeliveryCount: 3}}, []byte("b")},
 		},
-		{Name: "receipt", Hex: "01010202060108010a010c", Message: &receipt{true, 1, grant{2, 3}, []int64{4}, []int64{5}, []int64{6}}},
+		{
+			Name: "receipt", Hex: "01010202060108010a010c",
+			Message: &receipt{true, 1, grant{2, 3}, []int64{4}, []int64{5}, []int64{6}},
+		},
 		{Name: "renewal", Hex: "01020000000000000002000000000000000304", Message: &renewal{process{1, 2}, 3, 4}},
 		{Name: "renewed", Hex: "0100000000000000010201016d02", Message: &renewed{1, 2, []incarnation{session}}},
 	}
