@@ -62,6 +62,7 @@ type entryStore struct {
 // FirstIndex returns the first index in the log. For an empty log it is the last index plus one, or
 // 0 if there never was an entry.
 func (s *entryStore) FirstIndex() (uint64, error) {
+	endGauge()
 	if s.plog.LastIndex() == 0 {
 		return 0, nil
 	}
