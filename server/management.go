@@ -18,6 +18,7 @@ func (s *Server) openManagement() error {
 	started := time.Now()
 	api := management.New(management.Config{
 		Version: func() string { return s.Version }, Image: s.Image, Resolver: s.resolver, Peers: s.peers,
+		Alive:  s.leaders.Alive,
 		Recent: s.leaders.Contact.Recent, Trusted: s.trustsPeers(),
 		Node: func() management.Node { return s.managedNode(started) }, Depths: s.managedDepths,
 		Connections: s.frontEnds.amqp.Connections, Traffic: s.frontEnds.amqp.Traffic,

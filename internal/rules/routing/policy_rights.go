@@ -36,7 +36,7 @@ func (s State) lacksForPolicy(
 		needed = append(needed, May(kmsg.ACLOperationRead, all))
 	}
 	prefix := TopicPrefix(all.VHost)
-	names := []string{all.Topic()}
+	names := []string{all.Topic(), prefix + acl.Wildcard} // a longer prefix may cover one of them, but not both
 	if s.Denied != nil {
 		names = append(names, s.Denied(prefix)...)
 	}

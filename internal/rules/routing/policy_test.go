@@ -245,3 +245,27 @@ func BenchmarkDeclareBesidePolicies(b *testing.B) {
 		}
 	}
 }
+
+// prefixed has all rights on the names with a prefix.
+type prefixed string
+
+func (p prefixed) MayCluster(kmsg.ACLOperation) bool { return false }
+
+func (p prefixed) May(_ kmsg.ACLOperation, _ kmsg.ACLResourceType, name string) bool {
+	return strings.HasPrefix(name, string(p))
+}
+
+func (p prefixed) Need(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
+	return p.May(op, kind, name)
+}
+
+// The virtual host "shop-" has the prefix "shop---", which covers no ordinary queue of "shop".
+func TestLongerPrefixGivesNoRightToPolicies(t *testing.T) {
+	p := edited(policy("p", "", 0, "expires", 1), func(p *Policy) { p.Name.VHost = "shop" })
+	for user, want := range map[prefixed]bool{"shop--": true, "shop---": false} {
+		_, err := State{}.Authorize(Operation{Entry: p}, user, Owner{})
+		if (err == nil) != want || Visible(p, user) != want {
+			t.Errorf("with the prefix %s: got %v, and visible is %v", user, err, Visible(p, user))
+		}
+	}
+}

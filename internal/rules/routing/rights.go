@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
+	"balsa/server/acl"
 )
 
 // Rights are those of a user. *access.Rights implements them.
@@ -203,7 +204,9 @@ func Visible(entry Entry, user Rights) bool {
 	case *Consumer:
 		return sees(e.Queue)
 	case *Policy:
-		return sees(e.Name.Sibling("")) || user.MayCluster(kmsg.ACLOperationDescribeConfigs)
+		seesAll := sees(e.Name.Sibling("")) &&
+			user.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, TopicPrefix(e.Name.VHost)+acl.Wildcard)
+		return seesAll || user.MayCluster(kmsg.ACLOperationDescribeConfigs)
 	}
 	return false
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"log/slog"
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -97,6 +98,7 @@ type Server struct {
 	// Messages of publishers and for consumers have a limit each. Otherwise publishers who wait for
 	// a full disk could keep the consumers from draining it.
 	inbound, outbound, channels *bounds.Ledger
+	inflating                   chan struct{} // a semaphore: see streamReader.pass
 
 	outboxes    batcher[outboxKey, outgoing]
 	settlements batcher[*channel, settlement]
@@ -121,6 +123,7 @@ func New(c Config) *Server {
 		channels: c.Bounds.Ledger(bounds.AMQPChannels),
 		conns:    map[uint64]*conn{}, consumers: map[uint64]*conn{}, requesters: map[string]*channel{},
 	}
+	s.inflating = make(chan struct{}, runtime.GOMAXPROCS(0))
 	s.life, s.end = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.outboxes.flush, s.settlements.flush = s.store, (*channel).settle

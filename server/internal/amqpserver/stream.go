@@ -91,19 +91,44 @@ func (r *streamReader) read(partition int32, at int64) {
 	conn := r.consumer.channel.conn
 	defer conn.free(partitionBytes)
 	for needs := 0; r.awaitRoom(needs); {
-		records, next, err := r.fetch(partition, at)
-		if err != nil {
+		fetched, next, err := r.fetch(partition, at)
+		if needs = 0; fetched != nil {
+			next, needs, err = r.pass(fetched, at)
+		}
+		if at = next; err != nil {
 			r.failed(err)
 			timers.Sleep(r.running, streamPause)
-			continue
-		}
-		at, needs = next, 0
-		records = slices.DeleteFunc(records, func(record *kgo.Record) bool { return !r.wants(record) })
-		if rest := r.deliver(records); len(rest) > 0 {
-			at, needs = rest[0].Offset, len(rest[0].Value)
+		} else if needs > 0 {
 			timers.Sleep(r.running, roomPause)
 		}
 	}
+}
+
+// pass delivers the records of a fetch from an offset on, and returns the offset of the next fetch. If
+// memory is short, needs has the bytes of the next record.
+func (r *streamReader) pass(fetched *kmsg.FetchResponseTopicPartition, at int64) (next int64, needs int, _ error) {
+	// A small batch may inflate to hundreds of megabytes. So only a few fetches at a time have records
+	// that no ledger counts.
+	slots := r.consumer.channel.server.inflating
+	slots <- struct{}{}
+	counted := sync.OnceFunc(func() { <-slots })
+	defer counted()
+	var inflated inflater
+	decoded, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		Topic: r.topic.Name, Partition: fetched.Partition, Offset: at, IsolationLevel: kgo.ReadCommitted(),
+	}, fetched, &inflated, nil)
+	if decoded.Err != nil && next == at { // otherwise the next fetch begins with that batch
+		return at, 0, errors.Join(errUnreadable, decoded.Err)
+	}
+	size := len(fetched.RecordBatches) + inflated.bytes // any record keeps its whole batch in memory
+	for _, record := range decoded.Records {
+		size += recordBytes + headerBytes*len(record.Headers)
+	}
+	records := slices.DeleteFunc(decoded.Records, func(record *kgo.Record) bool { return !r.wants(record) })
+	if rest := r.deliver(records, size, counted); len(rest) > 0 {
+		return rest[0].Offset, len(rest[0].Value) + 1, nil
+	}
+	return next, 0, nil
 }
 
 // awaitRoom waits until the client takes a message of some size. It returns false when the consumer is stopped.
@@ -112,6 +137,7 @@ func (r *streamReader) awaitRoom(bytes int) bool {
 	for {
 		conn.mu.Lock()
 		running, room := r.awaitCredit(), conn.hasOutputRoom(bytes)
+		room = room && conn.server.channels.Fits(conn.user, unackedBytes)
 		conn.mu.Unlock()
 		if !running || room {
 			return running
@@ -151,8 +177,9 @@ func (r *streamReader) failed(err error) {
 
 var errUnreadable = errors.New("a batch cannot be decoded")
 
-// fetch waits for committed records, and returns them with the offset of the next fetch.
-func (r *streamReader) fetch(partition int32, at int64) (_ []*kgo.Record, next int64, _ error) {
+// fetch waits for committed records, and returns them with the offset at which they begin.
+// Without an error they are nil only if retention has deleted them.
+func (r *streamReader) fetch(partition int32, at int64) (_ *kmsg.FetchResponseTopicPartition, from int64, _ error) {
 	asked := kmsg.NewFetchRequestTopicPartition()
 	asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = partition, at, streamFetchBytes
 	req := kmsg.NewPtrFetchRequest()
@@ -181,13 +208,7 @@ func (r *streamReader) fetch(partition int32, at int64) (_ []*kgo.Record, next i
 	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 		return nil, at, err
 	}
-	decoded, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
-		Topic: r.topic.Name, Partition: partition, Offset: at, IsolationLevel: kgo.ReadCommitted(),
-	}, p, new(inflater), nil)
-	if decoded.Err != nil && next == at { // otherwise the next fetch begins with that batch
-		return nil, at, errors.Join(errUnreadable, decoded.Err)
-	}
-	return decoded.Records, next, nil
+	return p, at, nil
 }
 
 // inflater decompresses the batches of one fetch, until they have streamInflateBytes.
@@ -205,18 +226,14 @@ func (i *inflater) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byt
 
 // deliver sends records, and returns those for which memory is short. Records wait for credit here while
 // their user has used less than half of its memory for channels. Otherwise they are fetched again.
-func (r *streamReader) deliver(records []*kgo.Record) (rest []*kgo.Record) {
-	conn, size := r.consumer.channel.conn, 0
-	for _, record := range records {
-		size += recordBytes + len(record.Key) + len(record.Value)
-		for _, h := range record.Headers {
-			size += headerBytes + len(h.Key) + len(h.Value)
-		}
-	}
+// size is their memory, and deliver calls counted before it waits.
+func (r *streamReader) deliver(records []*kgo.Record, size int, counted func()) (rest []*kgo.Record) {
+	conn := r.consumer.channel.conn
 	ledger := conn.server.channels
 	waits := ledger.Fits(conn.user, int64(size)+ledger.Limit()/2) && conn.take(size) == nil
 	if waits {
 		defer conn.free(size)
+		counted()
 	}
 	conn.mu.Lock()
 	defer conn.mu.Unlock()

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/routing"
+	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/cluster"
 	"balsa/server/internal/amqpserver"
@@ -30,6 +31,7 @@ type Config struct {
 	Image    func() *cluster.Image
 	Resolver *cluster.Resolver
 	Peers    *peer.Peers
+	Alive    func(raft.NodeID) bool
 	// Recent fails unless the controller has confirmed this node's metadata lately.
 	Recent func(context.Context) error
 	// Node describes this node, and Depths the partitions of some topics that it leads.
@@ -59,12 +61,13 @@ const (
 type API struct {
 	Config
 
-	turns chan struct{} // a semaphore
+	// Semaphores. Health checks have their own, so that slow lists do not fail a node's probes.
+	turns, checkTurns chan struct{}
 }
 
 // New returns an API. Every node has one, even without the port, because it answers the others.
 func New(c Config) *API {
-	a := &API{Config: c, turns: make(chan struct{}, maxAnswering)}
+	a := &API{Config: c, turns: make(chan struct{}, maxAnswering), checkTurns: make(chan struct{}, maxAnswering)}
 	peer.Handle(c.Peers, censusService, a.serveCensus)
 	return a
 }
@@ -129,9 +132,13 @@ func (a *API) answer(h *http.Request) (any, *refusal) {
 	}
 	ctx, cancel := context.WithTimeout(h.Context(), answerTimeout)
 	defer cancel()
+	turns := a.turns
+	if strings.HasPrefix(h.URL.Path, "/api/health/") || strings.HasPrefix(h.URL.Path, "/api/aliveness-test/") {
+		turns = a.checkTurns
+	}
 	select {
-	case a.turns <- struct{}{}:
-		defer func() { <-a.turns }()
+	case turns <- struct{}{}:
+		defer func() { <-turns }()
 	case <-ctx.Done():
 		return nil, unavailable("this node is busy with %d other requests", maxAnswering)
 	}
