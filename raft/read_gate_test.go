@@ -38,9 +38,11 @@ func TestCloseWaitsForTheLibrarysRead(t *testing.T) {
 			}
 			return vfs.Verdict{}
 		})
-		time.Sleep(11 * time.Second)
+		logs := *libraryField[hraft.LogStore](g.raft, "logs")
+		go func() { _ = logs.GetLog(1, new(hraft.Log)) }() // as the gauge does, where endGauge has not ended it
+		synctest.Wait()
 		if !began.Swap(true) {
-			t.Fatal("the library does not read the oldest entry for its metric")
+			t.Fatal("the oldest entry is not read from the disk")
 		}
 		go func() { closed <- g.Close() }()
 		time.Sleep(time.Second)

@@ -94,7 +94,7 @@ func TestRestoreOfRouting(t *testing.T) {
 
 	part := restored(" --topics shop--billing", "the exchanges come back without the bindings of")
 	part.says("", "exchange describe failed --vhost shop", "no bindings")
-	part.says("", "import rabbitmq "+rabbitExport, "(4 new)")
+	part.says("", "import rabbitmq "+rabbitExport, "(6 new)")
 
 	b.do("queue delete shop--billing --yes")
 	b.awaitBackup()
