@@ -122,7 +122,7 @@ func TestPolicies(t *testing.T) {
 	s.run(`{"queues":[{"name":"q","arguments":{"x-queue-mode":"lazy","x-consumer-timeout":90000,"mine":1}}]}`,
 		"import", "rabbitmq", "-")
 	s.commands("policy list", `policy set p ^q {"max-length":5} --dry-run`, "policy list",
-		`policy set p ^q {"max-lenght":5}`, `policy set p ( {"max-length":5}`, "policy set p q 5",
+		`policy set p ^q {"max-size":5}`, `policy set p ( {"max-length":5}`, "policy set p q 5",
 		`policy set p ^q {"consumer-timeout":60000,"federation-upstream":"far"} --apply-to queues --priority 2`,
 		`policy set cap . {"max-length":5} --operator`, "policy list", "queue describe q")
 	stdout, stderr, code := s.balsa("", "doctor") // the exit code depends on the machine's disk

@@ -140,24 +140,30 @@ func Failure(err error) *amqp.Error {
 
 // Describe returns the part of a cluster's topology that the user may see.
 func Describe(ctx context.Context, send Send) (t Topology, _ error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(tagged.Topology, []byte{1}) // with policies
-	answer, err := send(ctx, req)
-	if err != nil {
-		return t, err
-	}
-	resp := answer.(*kmsg.DescribeClusterResponse)
-	if err := kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return t, err
-	}
 	var entries Entries
-	if err := readTag(&resp.UnknownTags, tagged.Topology, &entries); err != nil {
+	withPolicies := []byte{1}
+	if err := describeCluster(ctx, send, tagged.Topology, withPolicies, &entries); err != nil {
 		return t, err
 	}
 	for _, e := range entries {
 		t = t.Apply(Change{Entry: e})
 	}
 	return t, nil
+}
+
+// describeCluster asks DescribeCluster for a tagged field, and reads the field of the answer.
+func describeCluster(ctx context.Context, send Send, tag uint32, question []byte, into wire.Message) error {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.UnknownTags.Set(tag, question)
+	answer, err := send(ctx, req)
+	if err != nil {
+		return err
+	}
+	resp := answer.(*kmsg.DescribeClusterResponse)
+	if err := kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return err
+	}
+	return readTag(&resp.UnknownTags, tag, into)
 }
 
 func readTag(tags *kmsg.Tags, tag uint32, m wire.Message) error {

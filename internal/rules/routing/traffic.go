@@ -4,9 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/tagged"
 	"balsa/internal/wire"
 )
@@ -79,16 +76,6 @@ func (t *Traffic) Fields(f *wire.Fields) {
 // DescribeTraffic returns the traffic of the exchanges that the user may see. A broker of release 0.4
 // causes ErrUnsupported.
 func DescribeTraffic(ctx context.Context, send Send) (t Traffic, _ error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(tagged.Traffic, nil)
-	answer, err := send(ctx, req)
-	if err != nil {
-		return t, err
-	}
-	resp := answer.(*kmsg.DescribeClusterResponse)
-	if err := kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return t, err
-	}
-	err = readTag(&resp.UnknownTags, tagged.Traffic, &t)
+	err := describeCluster(ctx, send, tagged.Traffic, nil, &t)
 	return t, err
 }
