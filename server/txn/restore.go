@@ -37,6 +37,9 @@ func (s *State) Outcomes() func(p Partition, producerID int64, epoch int16) verd
 		switch {
 		case bumped && epoch != t.Epoch-1, !bumped && epoch != t.Epoch:
 			return verdict.Abort
+		case t.Version >= versionEpochBump && t.Status == PrepareAbort:
+			// The abort has raised the epoch. So this is the next transaction, which refuses that marker.
+			return verdict.Abort
 		case added && (t.Status == Ongoing || t.Status.prepared()):
 			return verdict.Pending
 		case bumped && t.Status == CompleteCommit: // without the bump it may be a later transaction

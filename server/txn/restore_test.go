@@ -59,3 +59,15 @@ func TestAbortOngoing(t *testing.T) {
 		}
 	}
 }
+
+// The backup of a partition may end later than that of the coordinator, within the next transaction.
+func TestTransactionAfterTheAbortedOneIsAborted(t *testing.T) {
+	s, added := NewState(), Partition{Partition: 1}
+	ongoing := Transaction{Status: Ongoing, ProducerID: 7, NextProducerID: noID, Epoch: 1, Version: 2}
+	transactionChanged{"a", ongoing}.apply(s)
+	partitionsAdded{id: "a", partitions: []Partition{added}}.apply(s)
+	s.AbortOngoing()
+	if got := s.Outcomes()(added, 7, 2); got != verdict.Abort {
+		t.Errorf("the outcome is %d, so the transaction would stay open", got)
+	}
+}
