@@ -17,7 +17,7 @@
 //   - The answer to a push names the records that the consumer could not take. They go back to the
 //     queue, and their delivery does not count.
 //   - Acknowledgements are ordinary ShareAcknowledge requests.
-//   - Each process renews one lease at each leader. When the lease ends, the leader releases the records
+//   - Each process renews one lease at each broker. When the lease ends, a leader releases the records
 //     of all its sessions.
 //
 // # Locks

@@ -74,8 +74,8 @@ func (w *world) idleConsumers() {
 	w.change(func() { clear(w.calls) })
 	time.Sleep(time.Minute)
 	w.change(func() {
-		if len(w.calls) != 1 || w.calls[peer.Lease] > int(time.Minute/tickInterval) {
-			w.Errorf("calls by service: %v, want only the renewals of one lease", w.calls)
+		if len(w.calls) != 1 || w.calls[peer.Lease] > len(w.nodes)*int(time.Minute/tickInterval) {
+			w.Errorf("calls by service: %v, want only the renewals of one lease at each node", w.calls)
 		}
 	})
 }

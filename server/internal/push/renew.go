@@ -25,25 +25,31 @@ func (s *Session) moveTo(to *place) {
 			delete(sessions, from.lease)
 		}
 	}
-	if to == nil {
-		return
+	if to != nil {
+		service.linkTo(to.node).sessions[to.lease]++
 	}
-	if service.leaders[to.node] == nil {
-		service.leaders[to.node] = &leaderLink{renewal: renewal{process: service.process}, sessions: map[uint64]int{}}
-	}
-	service.leaders[to.node].sessions[to.lease]++
 }
 
-// renewAll renews the lease at each node to which a session is attached. A node that answers names the
-// sessions whose partitions it no longer leads. Only those of a silent node look for their leaders.
+// linkTo returns the link to a node, and makes it if there is none. The caller holds s.mu.
+func (s *Service) linkTo(node raft.NodeID) *leaderLink {
+	if s.leaders[node] == nil {
+		s.leaders[node] = &leaderLink{renewal: renewal{process: s.process}, sessions: map[uint64]int{}}
+	}
+	return s.leaders[node]
+}
+
+// renewAll renews the lease at all brokers while there are sessions. Otherwise it could run out at a
+// broker that has just taken a partition over. A node that answers names the sessions whose partitions
+// it no longer leads. Only those of a silent node look for their leaders.
 func (s *Service) renewAll() {
 	var silent []raft.NodeID
 	s.mu.Lock()
-	for node, link := range s.leaders {
-		if len(link.sessions) == 0 {
-			continue
+	for node := range s.Image().Brokers {
+		if len(s.sessions) == 0 {
+			break
 		}
-		if link.renewing || link.failed {
+		link := s.linkTo(node)
+		if (link.renewing || link.failed) && len(link.sessions) > 0 {
 			silent = append(silent, node)
 		}
 		if !link.renewing {
@@ -67,7 +73,7 @@ func (s *Service) renewAt(node raft.NodeID, link *leaderLink, r renewal) {
 		return
 	}
 	link.renewal.lease, link.renewal.notices = answer.lease, answer.notices
-	lapsed := len(link.sessions) > 1 || link.sessions[answer.lease] == 0
+	lapsed := len(link.sessions) > min(link.sessions[answer.lease], 1)
 	s.mu.Unlock()
 	for _, dropped := range answer.dropped {
 		s.detachEpoch(dropped)
