@@ -25,6 +25,7 @@ func TestPush(t *testing.T) {
 		"idle consumers":                  (*world).idleConsumers,
 		"a refusal is no delivery":        (*world).refusal,
 		"locks last as long as a lease":   (*world).longHold,
+		"a lease at the next leader":      (*world).leaseAtTheNextLeader,
 		"a hung node":                     (*world).hungNode,
 		"a killed node":                   (*world).killedNode,
 		"a successor of a hung node":      (*world).successorOfHungNode,
@@ -102,6 +103,21 @@ func (w *world) longHold() {
 	holder.want("0/1")
 	other.want()
 	holder.acceptAll()
+}
+
+// Node 3 leads nothing, and may take the partition over at any moment.
+func (w *world) leaseAtTheNextLeader() {
+	c := w.consume(2, 1, Profile{})
+	for range 3 * leaseTime / tickInterval {
+		if w.nodes[3].hasEnded(group, c.session.member) {
+			w.Fatal("the lease has ended")
+		}
+		since := time.Now()
+		time.Sleep(2 * tickInterval)
+		if _, doubtful := w.nodes[3].leaseOf(c.session.member, since); doubtful {
+			w.Fatal("the lease is not renewed")
+		}
+	}
 }
 
 // holdAndCutOff returns a consumer on node 2 that holds the first message, and is cut off.
