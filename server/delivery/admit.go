@@ -84,7 +84,7 @@ type groupLength struct {
 	credit int64 // further records that its consumers take at once
 }
 
-// expectedLength returns the waiting records of a group, with those that are not written yet. The
+// expectedLength returns the waiting records of a group, including unwritten records. The
 // caller holds e.mu.
 func (e *Engine) expectedLength(s *sharePartition, committed log.Offset) length {
 	n := s.census.waiting

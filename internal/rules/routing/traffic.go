@@ -44,7 +44,7 @@ func (e ExchangeCounts) Unroutable() Count { return e.Returned.Plus(e.Dropped) }
 type Traffic struct {
 	// Silent has the nodes that did not answer. Unless it is empty, all counts are unknown.
 	Silent    []int32
-	Exchanges map[Name]ExchangeCounts // without those that had no message
+	Exchanges map[Name]ExchangeCounts // an exchange without messages has no entry
 }
 
 // Fields implements wire.Message.
