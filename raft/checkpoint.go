@@ -234,7 +234,6 @@ func (g *Group) resetTo(p position) error {
 	defer g.state.mu.Unlock()
 	g.logger.Info("resetting the log to the leader's log start", "index", p.index+1, "offset", p.baseOffset)
 	g.state.store.gap.Store(nil)
-	g.state.store.oldest.Store(nil)
 	g.state.store.parallel.truncated(uint64(p.index))
 	if err := g.plog.Reset(p.index+1, p.baseOffset, p.term, p.encode()); err != nil {
 		return err

@@ -54,9 +54,6 @@ type entryStore struct {
 	// gap caches the last gap that GetLog found, because the library asks for each entry that a gap
 	// covers.
 	gap atomic.Pointer[log.EntryInfo]
-	// oldest caches the first entry of the log once it is committed. A leader's library reads it
-	// every ten seconds for a metric, which must not open a file of each idle partition.
-	oldest atomic.Pointer[hraft.Log]
 }
 
 // FirstIndex returns the first index in the log. For an empty log it is the last index plus one, or
@@ -92,25 +89,7 @@ func (s *entryStore) GetLog(index uint64, l *hraft.Log) error {
 		*l = gapEntry(index, uint64(g.Header.Epoch))
 		return nil
 	}
-	if o := s.oldest.Load(); o != nil && o.Index == index {
-		*l = *o
-		return nil
-	}
-	// This comes first: after the read, another entry may have taken its place and be committed.
-	committed := i == first && s.isCommitted(index)
-	if err := s.read(index, l); err != nil {
-		return err
-	}
-	if committed {
-		o := *l
-		s.oldest.Store(&o)
-	}
-	return nil
-}
-
-// isCommitted reports whether an entry is known to be committed.
-func (s *entryStore) isCommitted(index uint64) bool {
-	return index <= s.applied.Load() || s.handled != nil && log.Index(index) <= s.handled()
+	return s.read(index, l)
 }
 
 // read is GetLog for an entry that has to be looked up in the log.

@@ -9,7 +9,8 @@ const gaugeReader = "github.com/hashicorp/raft.oldestLog"
 // call it.
 //
 // The library has no setting for the loop, holds no lock in it, and does not wait for it. balsa reads no
-// such gauge, and a thousand idle leaders would wake the process a hundred times a second.
+// such gauge. A thousand idle leaders would wake the process a hundred times a second, and each would
+// open its oldest segment.
 func endGauge() {
 	var caller [1]uintptr
 	const skipped = 3 // Callers, endGauge and FirstIndex

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"balsa/log/vfs"
 )
 
 // It looks at all goroutines, so it runs beside no other test.
@@ -25,6 +27,18 @@ func TestIdleLeaderKeepsNoGauge(t *testing.T) {
 		time.Sleep(time.Minute)
 		if after := gauges(); after >= before {
 			t.Errorf("%d loops for the gauge ran at first, and %d after a minute", before, after)
+		}
+	})
+}
+
+// A read would open a file of each idle partition, and a node can have more partitions than open files.
+func TestIdleLeaderReadsNoFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, disk := leaderOfALongLog(t)
+		disk.Reset(nil)
+		time.Sleep(time.Minute)
+		if reads := disk.Count(vfs.OpRead).Ops; reads > 0 {
+			t.Errorf("the leader read its disk %d times in an idle minute", reads)
 		}
 	})
 }

@@ -149,12 +149,3 @@ func TestTransferToTheLoserOfAnElection(t *testing.T) {
 		}
 	})
 }
-
-// The first entry of a group without records is a no-op, which no state machine gets.
-func TestIdleLeaderRemembersItsOldestEntry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		if idleGroup(t).nodes[1].group(0).state.store.oldest.Load() == nil {
-			t.Error("the library's metric reads the log again and again")
-		}
-	})
-}

@@ -23,7 +23,6 @@ func leaderOfALongLog(t *testing.T) (*Group, *vfs.Fault) {
 		}
 	}
 	synctest.Wait()
-	g.state.store.oldest.Store(nil)
 	return g, disks[0]
 }
 
