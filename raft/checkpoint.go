@@ -44,7 +44,8 @@ type checkpointer struct {
 	// it while a save waits for the state machine.
 	trimTo atomic.Int64
 	keep   atomic.Pointer[kept] // see KeepFrom
-	// untrimmed says that the last trim may be incomplete, because of keep or a crash.
+	// untrimmed says that the last trim may be incomplete, because of keep, a crash, or a log start
+	// that moved during the save.
 	untrimmed bool
 }
 
@@ -130,6 +131,9 @@ func (g *Group) Checkpoint() error {
 	c := &g.checkpoint
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	// The log start is read before the state, so the saved state has it too. A later one would delete
+	// segments that the replica expects after a crash, until it has applied the entry again.
+	trimTo := log.Offset(c.trimTo.Load())
 	p, machine := g.state.captureStream()
 	if p.index < c.index {
 		return nil // resetTo has saved a later position, which the state machine has yet to get
@@ -152,14 +156,15 @@ func (g *Group) Checkpoint() error {
 	c.index, c.size, c.stateSize, c.at = p.index, g.plog.Size(), int64(stateSize), time.Now()
 	if g.disposable {
 		g.SetLogStart(p.baseOffset)
+		trimTo = max(trimTo, p.baseOffset)
 	}
 	last := p.index
 	if from, ok := g.Kept(); ok {
 		last = min(last, from-1)
 	}
-	c.untrimmed = last < p.index
-	if to := log.Offset(c.trimTo.Load()); to > g.plog.FirstOffset() {
-		if _, err := g.plog.TrimPrefix(to, last); err != nil {
+	c.untrimmed = last < p.index || trimTo < log.Offset(c.trimTo.Load())
+	if trimTo > g.plog.FirstOffset() {
+		if _, err := g.plog.TrimPrefix(trimTo, last); err != nil {
 			return fmt.Errorf("trim %s: %w", g.id, err)
 		}
 		c.size = g.plog.Size()

@@ -107,6 +107,34 @@ func TestTrimIsResumedAfterAStart(t *testing.T) {
 	}
 }
 
+// After a crash the replica would have the saved log start without its segments, and take that for damage.
+func TestTrimStopsAtTheSavedLogStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conf := everyAppend
+		conf.SegmentBytes = 200
+		c, disks := newBubbleCluster(t, 1, conf, Timing{})
+		defer c.stop()
+		c.write("a", 10)
+		n := c.leader()
+		disks[0].SetRule(func(op vfs.Op) vfs.Verdict {
+			if op.Kind == vfs.OpRename { // the state is captured and written
+				n.group.SetLogStart(8)
+			}
+			return vfs.Verdict{}
+		})
+		if err := n.group.Checkpoint(); err != nil {
+			t.Fatal(err)
+		}
+		if first := n.plog.FirstOffset(); first != 0 {
+			t.Errorf("the log begins at offset %d, but the saved state at 0", first)
+		}
+		time.Sleep(3 * checkpointAge)
+		if n.plog.FirstOffset() == 0 {
+			t.Error("no later checkpoint deletes the segments")
+		}
+	})
+}
+
 // The library does not pass no-ops and barriers to the state machine. A segment that ends with them
 // must still be deleted, even if they were committed later than its records.
 func TestBarrierKeepsNoSpace(t *testing.T) {

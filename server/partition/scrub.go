@@ -110,7 +110,7 @@ func (m *Manager) verify(ctx context.Context, r *localReplica, budget *int) erro
 }
 
 // checkStart returns an error if the replica's oldest files are missing. The log takes that for the work
-// of retention. Without a leader, the replica may not have applied the entry that allowed their deletion.
+// of retention. It waits for a leader: release 0.4 can delete files before it saves the log start that allows it.
 func (r *localReplica) checkStart() error {
 	if r.partition == nil || r.group.Leadership().Leader == raft.NoNode && !r.group.Unreadable() {
 		return nil
