@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"os"
 	"slices"
@@ -237,36 +238,16 @@ func (l *commandLine) ask(ctx context.Context, parent string) []string {
 		return slices.Sorted(maps.Keys(users))
 	case "queue":
 		queues, _ := queue.New(client).Names(ctx)
-		vhost := l.given["vhost"]
-		if vhost == "" {
+		if l.given["vhost"] == "" {
 			return queues
 		}
-		var own []string
-		names := cluster.Operator(client).QueueNames(ctx, queues...)
-		for _, topic := range queues {
-			if n := names.Of(topic); n.VHost == vhost {
-				own = append(own, n.Name)
-			}
-		}
-		return own
+		return namesIn(l.given["vhost"], slices.Values(queues), cluster.Operator(client).QueueNames(ctx, queues...).Of)
 	case "exchange":
 		topology, _ := routing.Describe(ctx, client.Request)
-		var exchanges []string
-		for e := range topology.Exchanges() {
-			if e.Name.VHost == cmp.Or(l.given["vhost"], routing.DefaultVHost) {
-				exchanges = append(exchanges, e.Name.Name)
-			}
-		}
-		return exchanges
+		return namesIn(l.given["vhost"], topology.Exchanges(), func(e *routing.Exchange) routing.Name { return e.Name })
 	case "policy":
 		topology, _ := routing.Describe(ctx, client.Request)
-		var policies []string
-		for p := range topology.Policies() {
-			if p.Name.VHost == cmp.Or(l.given["vhost"], routing.DefaultVHost) {
-				policies = append(policies, p.Name.Name)
-			}
-		}
-		return policies
+		return namesIn(l.given["vhost"], topology.Policies(), func(p *routing.Policy) routing.Name { return p.Name })
 	case "schedule":
 		schedules, _ := queue.New(client).Schedules(ctx, l.given["queue"])
 		var names []string
@@ -277,4 +258,14 @@ func (l *commandLine) ask(ctx context.Context, parent string) []string {
 	}
 	topics, _ := admin.ListTopics(ctx)
 	return topics.Names()
+}
+
+// namesIn returns the names of the things in a virtual host, which may be empty for the default one.
+func namesIn[T any](vhost string, things iter.Seq[T], nameOf func(T) routing.Name) (names []string) {
+	for thing := range things {
+		if n := nameOf(thing); n.VHost == cmp.Or(vhost, routing.DefaultVHost) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }

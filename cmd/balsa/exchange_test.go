@@ -109,7 +109,13 @@ func TestQueuesByTheirOwnNames(t *testing.T) {
 	s.says("", "queue stats -o json", `"queue": "`+topic, `"amqp_name": "dokus.dlq"`, `"vhost": "/dokus"`)
 	s.must(`{"queues":[{"vhost":"v","name":"log","arguments":{"x-queue-type":"stream"}}]}`, "import", "rabbitmq", "-")
 	s.says("", "queue describe log --vhost v", "is a stream", "balsa topic describe v--log")
-	s.says("", "topic list", "for AMQP dokus.dlq in vhost /dokus")
+	for _, command := range []string{
+		"topic list", "topic describe " + topic, "group list", "group describe " + topic, "top -n 1 -i 100ms",
+	} {
+		s.says("", command, "dokus.dlq in vhost /dokus")
+	}
+	stdout, stderr, code := s.balsa("", "doctor") // the exit code depends on the machine's disk
+	expect(t, stdout, stderr, code, code, "dokus.dlq in vhost /dokus (1)")
 	s.commands("queue list", "queue list --vhost /", "queue send mail:out two", "queue pause a--b --vhost /",
 		"queue stats dokus.dlq", "queue stats dokus.dlq --vhost shop", "queue stats mail:in",
 		"queue purge dokus.dlq --vhost /dokus --execute", "queue delete dokus.dlq --vhost /dokus")

@@ -30,6 +30,7 @@ type describedGroup struct {
 	Members     []describedMember `json:"members"`
 	Offsets     []describedOffset `json:"offsets"`
 	History     operator.History  `json:"history"`
+	AMQPQueue   string            `json:"amqp_queue,omitempty"` // see QueueNames.Other
 }
 
 type describedMember struct {
@@ -60,6 +61,7 @@ func (c *groupDescribeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer done()
 	deadline := time.Now().Add(cli.LeaderTimeout) // all groups share one wait
 	var groups []describedGroup
+	names := cluster.QueueNames(ctx, c.Groups...)
 	for _, name := range c.Groups {
 		cluster.LeaderTimeout = time.Until(deadline)
 		group, err := cluster.Group(ctx, name)
@@ -72,6 +74,7 @@ func (c *groupDescribeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		described := describeGroup(group, coordinator)
 		described.History = cluster.GroupHistory(ctx, *group)[0]
+		described.AMQPQueue = names.Other(name)
 		groups = append(groups, described)
 	}
 	if c.JSON() {
@@ -116,6 +119,9 @@ func (d *describedGroup) print(w io.Writer) {
 		lag = "unknown: no offsets in topics that you may describe"
 	}
 	fmt.Fprintf(w, "group %s  state %s  coordinator %d  members %d  lag %s\n", d.Group, d.State, d.Coordinator, len(d.Members), lag)
+	if d.AMQPQueue != "" {
+		fmt.Fprintln(w, "AMQP queue", d.AMQPQueue)
+	}
 	fmt.Fprintln(w, d.History.BacklogLine("lag", time.Local))
 	if len(d.Members) > 0 {
 		members := cli.NewGrid("member", "client", "host", "assigned")

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -22,6 +25,7 @@ type listedGroup struct {
 	State       string `json:"state"`
 	Protocol    string `json:"protocol_type"`
 	Coordinator int32  `json:"coordinator"`
+	AMQPQueue   string `json:"amqp_queue,omitempty"` // see QueueNames.Other
 }
 
 // Run lists the groups, sorted by name.
@@ -43,8 +47,9 @@ func (c *groupListCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("list the groups: %w", err)
 	}
 	groups := []listedGroup{}
-	for _, group := range listed.Sorted() {
-		groups = append(groups, listedGroup{group.Group, group.State, group.ProtocolType, group.Coordinator})
+	names := c.Operator(client).QueueNames(ctx, listed.Groups()...)
+	for _, g := range listed.Sorted() {
+		groups = append(groups, listedGroup{g.Group, g.State, g.ProtocolType, g.Coordinator, names.Other(g.Group)})
 	}
 	if c.JSON() {
 		return cli.PrintJSON(std.Out, groups)
@@ -53,10 +58,20 @@ func (c *groupListCmd) Run(ctx context.Context, std *cli.Streams) error {
 		fmt.Fprintln(std.Err, "no groups; `balsa consume TOPIC --group NAME` makes one")
 		return nil
 	}
-	g := cli.NewGrid("group", "state", "protocol type", "coordinator")
-	for _, group := range groups {
-		g.Add(group.Group, group.State, group.Protocol, int64(group.Coordinator))
-	}
-	g.Print(std.Out)
+	printGroups(std.Out, groups)
 	return nil
+}
+
+// printGroups writes the names of AMQP last, because they have spaces.
+func printGroups(w io.Writer, groups []listedGroup) {
+	columns := []any{"group", "state", "protocol type", "coordinator"}
+	if slices.ContainsFunc(groups, func(g listedGroup) bool { return g.AMQPQueue != "" }) {
+		columns = append(columns, "amqp queue")
+	}
+	table := cli.NewGrid(columns...)
+	for _, g := range groups {
+		row := []any{g.Group, g.State, g.Protocol, int64(g.Coordinator), cmp.Or(g.AMQPQueue, "-")}
+		table.Add(row[:len(columns)]...)
+	}
+	table.Print(w)
 }

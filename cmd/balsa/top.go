@@ -13,6 +13,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/internal/timers"
@@ -86,10 +87,12 @@ type measurement struct {
 	Groups []groupRate `json:"groups"`
 	// Missing says what the numbers lack.
 	Missing []string `json:"missing,omitempty"`
+
+	names operator.QueueNames
 }
 
 func (p *positions) measure(earlier *positions) *measurement {
-	return &measurement{p.at, p.topicRates(earlier), p.groupRates(earlier), p.missing}
+	return &measurement{p.at, p.topicRates(earlier), p.groupRates(earlier), p.missing, p.names}
 }
 
 func (c *topCmd) show(w io.Writer, m *measurement, rows int, isTerminal bool) error {
@@ -139,7 +142,7 @@ func (m *measurement) print(w io.Writer, rows int) {
 	}
 	g := cli.NewGrid("topic", "written/s")
 	for _, t := range m.Topics[:min(rows, len(m.Topics))] {
-		g.Add(t.Topic, cli.Number(fmt.Sprintf("%.0f", t.Written)))
+		g.Add(m.names.Label(t.Topic), cli.Number(fmt.Sprintf("%.0f", t.Written)))
 	}
 	g.Print(w)
 	printMore(w, len(m.Topics)-rows)
@@ -154,7 +157,7 @@ func (m *measurement) print(w io.Writer, rows int) {
 			seconds := min(r.EmptyIn, longestDrain.Seconds())
 			emptyIn = cli.Number(human.Roughly(time.Duration(seconds * float64(time.Second))))
 		}
-		g.Add(r.Group, r.Topic, cli.Number(fmt.Sprintf("%.0f", r.Done)), r.Lag,
+		g.Add(m.names.Label(r.Group), m.names.Label(r.Topic), cli.Number(fmt.Sprintf("%.0f", r.Done)), r.Lag,
 			emptyIn, cli.Count(int64(r.Slowest)), r.SlowestLag)
 	}
 	g.Print(w)

@@ -16,6 +16,7 @@ type positions struct {
 	ends    map[operator.Partition]int64
 	groups  map[string]map[operator.Partition]groupPosition
 	missing []string // says what could not be read
+	names   operator.QueueNames
 }
 
 // groupPosition is how far a group is in a partition.
@@ -28,6 +29,8 @@ type groupPosition struct {
 type topicRate struct {
 	Topic   string  `json:"topic"`
 	Written float64 `json:"written_per_second"` // records
+
+	AMQPQueue string `json:"amqp_queue,omitempty"` // see QueueNames.Other
 }
 
 // groupRate is the progress of a group in a topic.
@@ -57,9 +60,12 @@ func readPositions(ctx context.Context, cluster *operator.Cluster) (*positions, 
 		p.ends[partition] = extent.End
 	}
 	unread := -len(extents)
+	names := make([]string, len(topics))
 	for i := range topics {
 		unread += len(topics[i].Partitions)
+		names[i] = topics[i].Name
 	}
+	p.names = cluster.QueueNames(ctx, names...)
 	if unread > 0 {
 		p.missing = append(p.missing, human.Plural(int64(unread), "partition")+" without an answer")
 	}
@@ -100,7 +106,7 @@ func (p *positions) topicRates(earlier *positions) []topicRate {
 	}
 	rates := make([]topicRate, 0, len(written))
 	for topic, n := range written {
-		rates = append(rates, topicRate{topic, p.perSecond(n, earlier)})
+		rates = append(rates, topicRate{topic, p.perSecond(n, earlier), p.names.Other(topic)})
 	}
 	slices.SortFunc(rates, func(a, b topicRate) int {
 		return cmp.Or(cmp.Compare(b.Written, a.Written), cmp.Compare(a.Topic, b.Topic))

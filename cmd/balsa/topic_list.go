@@ -30,8 +30,6 @@ type listedTopic struct {
 	Leaderless      int    `json:"leaderless"`
 	Internal        bool   `json:"internal,omitempty"`
 
-	AMQPQueue string `json:"amqp_queue,omitempty"` // its name and virtual host, if that is not the topic's
-
 	Marks          operator.Marks `json:"marks"`
 	*operator.Size                // with --sizes
 }
@@ -69,19 +67,11 @@ for example because you may not describe the configs. "<=" is an upper bound, an
 
 func (c *topicListCmd) list(ctx context.Context, cluster *operator.Cluster, all []operator.Topic) []listedTopic {
 	topics := make([]listedTopic, len(all))
-	names := make([]string, len(all))
-	for i, t := range all {
-		names[i] = t.Name
-	}
-	own := cluster.QueueNames(ctx, names...)
 	for i, t := range all {
 		r := t.Replication()
 		topics[i] = listedTopic{
 			Name: t.Name, ID: cli.TopicID(t.ID), Partitions: len(t.Partitions), Replicas: r.Replicas,
 			UnderReplicated: r.UnderReplicated, Leaderless: r.Leaderless, Internal: t.Internal,
-		}
-		if _, ok := own[t.Name]; ok {
-			topics[i].AMQPQueue = own.Label(t.Name)
 		}
 	}
 	if c.Sizes {
@@ -111,9 +101,6 @@ func (c *topicListCmd) print(w io.Writer, topics []listedTopic) {
 			row = append(row, sizeCells(t.Size)...)
 		}
 		marks := t.Marks.Words()
-		if t.AMQPQueue != "" {
-			marks = append(marks, "for AMQP "+t.AMQPQueue)
-		}
 		if !t.Marks.Complete {
 			marks = append(marks, "?")
 		}

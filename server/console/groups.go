@@ -17,6 +17,7 @@ type group struct {
 
 	Lag     int64 // -1: it reads no partition, or the lag in one is unknown
 	History history
+	Mark    string // the name of its queue in AMQP, if that differs
 }
 
 func groupOf(g *operator.Group) group {
@@ -43,9 +44,14 @@ func (g group) Stopped() bool {
 // withHistory returns measured groups with their last hour.
 func (v *visit) withHistory(measured ...operator.Group) []group {
 	all, zone := make([]group, len(measured)), v.now().Location()
+	names := make([]string, len(measured))
+	for i := range measured {
+		names[i] = measured[i].Name
+	}
+	own := v.ops.QueueNames(v.r.Context(), names...)
 	for i, h := range v.ops.GroupHistory(v.r.Context(), measured...) {
 		all[i] = groupOf(&measured[i])
-		all[i].History = history{h, zone}
+		all[i].History, all[i].Mark = history{h, zone}, own.Mark(names[i])
 	}
 	return all
 }

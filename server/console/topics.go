@@ -6,6 +6,7 @@ import (
 
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/internal/safetext"
 )
 
 // topicsPage is the list of topics.
@@ -33,7 +34,7 @@ type topicSummary struct {
 // MarkLinks returns the marks. That of a queue or of its dead letters leads to the queue.
 func (s topicSummary) MarkLinks() (links []link) {
 	for _, word := range s.Marks.Words() {
-		links = append(links, link{Text: word})
+		links = append(links, link{Text: safetext.Line(word)})
 	}
 	if d := s.Marks.DeadLetters; d != nil && len(d.Queues) == 1 && len(d.Groups) == 0 {
 		links[0].URL = queueURL(d.Queues[0], "/dead", "", nil)

@@ -25,6 +25,7 @@ type Marks struct {
 	DeadLetters *DeadLetters `json:"dead_letters,omitempty"`
 	Tiered      bool         `json:"tiered,omitempty"`
 	Compacted   bool         `json:"compacted,omitempty"`
+	AMQPQueue   string       `json:"amqp_queue,omitempty"` // see QueueNames.Other
 	// Complete is false if further marks may apply: the client may not describe the topic's configs,
 	// or the broker does not tell.
 	Complete bool `json:"complete"`
@@ -65,6 +66,9 @@ func (m Marks) Words() (words []string) {
 	if m.Compacted {
 		words = append(words, "compacted")
 	}
+	if m.AMQPQueue != "" {
+		words = append(words, amqpMark(m.AMQPQueue))
+	}
 	return words
 }
 
@@ -73,7 +77,7 @@ func detailTimeout(topics int) time.Duration {
 	return 2*time.Second + time.Duration(topics)*time.Millisecond
 }
 
-// Marks returns the marks of topics, by name. It sends up to four requests, however many topics
+// Marks returns the marks of topics, by name. It sends up to five requests, however many topics
 // there are. After an error the marks are not Complete.
 func (c *Cluster) Marks(ctx context.Context, topics ...Topic) map[string]Marks {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout(len(topics)))
@@ -85,10 +89,11 @@ func (c *Cluster) Marks(ctx context.Context, topics ...Topic) map[string]Marks {
 	marks := make(map[string]Marks, len(topics))
 	untold := map[string]bool{} // an earlier balsa has dead letters, but does not name their topics
 	var allowed []string        // a refusal would be a line in the audit log
+	own := c.QueueNames(ctx, names...)
 	for _, t := range c.taggedTopics(ctx, names) {
 		name := text(t.Topic)
 		isQueue, ofBalsa := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue)
-		m := Marks{Queue: isQueue == 1}
+		m := Marks{Queue: isQueue == 1, AMQPQueue: own.Other(name)}
 		var sources queueing.Sources
 		if json.Unmarshal(protocol.BytesTag(&t.UnknownTags, tagged.Sources), &sources) == nil {
 			m.DeadLetters = new(DeadLetters(sources))

@@ -34,6 +34,25 @@ func (n QueueNames) Of(topic string) routing.Name {
 	return routing.Name{VHost: routing.DefaultVHost, Name: topic}
 }
 
+// Other returns the Label of a topic's queue, or "" if AMQP has no other name for the topic. A queue's
+// group has the name of its topic, so it may stand for the topic here and in Label.
+func (n QueueNames) Other(topic string) string {
+	if _, ok := n[topic]; !ok {
+		return ""
+	}
+	return n.Label(topic)
+}
+
+// Mark returns a note to show beside the name of a topic, or "" if AMQP has no other name for it.
+func (n QueueNames) Mark(topic string) string { return amqpMark(n.Other(topic)) }
+
+func amqpMark(label string) string {
+	if label == "" {
+		return ""
+	}
+	return "for AMQP " + label
+}
+
 // Label names a queue in a sentence.
 func (n QueueNames) Label(topic string) string {
 	name := n.Of(topic)

@@ -93,7 +93,7 @@ func (e *examination) judgeGroups() []finding {
 	slices.SortFunc(e.idle, func(a, b idleGroup) int { return cmp.Or(cmp.Compare(b.lag, a.lag), cmp.Compare(a.name, b.name)) })
 	var waiting, dead, names []string
 	for _, g := range e.idle {
-		if count := fmt.Sprintf("%s (%d)", g.name, g.lag); g.lag > 0 && g.dead {
+		if count := fmt.Sprintf("%s (%d)", e.names.Label(g.name), g.lag); g.lag > 0 && g.dead {
 			dead = append(dead, count)
 		} else if g.lag > 0 {
 			waiting = append(waiting, count)
@@ -110,7 +110,8 @@ func (e *examination) judgeGroups() []finding {
 	case len(e.idle) == 0:
 		return conclude("groups", "no records wait for a group without consumers", nil)
 	case len(waiting)+len(dead) == 0:
-		return []finding{{Check: "groups", Status: isUnknown, Text: "cannot read how many records wait for " + e.idle[0].name}}
+		text := "cannot read how many records wait for " + e.names.Label(e.idle[0].name)
+		return []finding{{Check: "groups", Status: isUnknown, Text: text}}
 	}
 	var warnings []finding
 	warn := func(text, remedy string, counts []string) {

@@ -30,12 +30,12 @@ func (e *examination) judgeOwners() []finding {
 	problems = slices.Compact(problems) // a group may move to another coordinator between two answers
 	var found []finding
 	for _, p := range problems[:min(len(problems), maxOwnerFindings)] {
-		found = append(found, ownerFinding(p))
+		found = append(found, e.ownerFinding(p))
 	}
 	if rest := problems[len(found):]; len(rest) > 0 {
 		groups := make([]string, len(rest))
 		for i, p := range rest {
-			groups[i] = p.Group
+			groups[i] = e.names.Label(p.Group)
 		}
 		found = append(found, warningf("mend those above, and run `balsa doctor` again",
 			"more groups have no owner, or one who lacks a right: %s", strings.Join(slices.Compact(groups), ", ")))
@@ -44,7 +44,7 @@ func (e *examination) judgeOwners() []finding {
 	return conclude("owners", "all groups of queues have an owner with the rights that they need", found)
 }
 
-func ownerFinding(p protocol.OwnerProblem) finding {
+func (e *examination) ownerFinding(p protocol.OwnerProblem) finding {
 	adopt := "`balsa queue adopt "
 	if p.Group != p.Topic {
 		adopt += safetext.Flag("--group", p.Group) + " "
@@ -52,21 +52,21 @@ func ownerFinding(p protocol.OwnerProblem) finding {
 	if adopt += safetext.Arguments(p.Topic) + "` makes you its owner"; !p.Shared {
 		adopt = "start a consumer of the group: its next commit makes its user the owner"
 	}
-	letters := ""
+	topic, group, letters := e.names.Label(p.Topic), e.names.Label(p.Group), ""
 	if p.DeadLetters != "" {
 		letters = fmt.Sprintf(", with its dead letters in %s,", p.DeadLetters)
 	}
 	switch p.Kind {
 	case protocol.OwnerEnded:
 		return warningf("if the group should go on, give the right back, or "+adopt,
-			"%s keeps no messages for group %s: %s", p.Topic, p.Group, p.Reason)
+			"%s keeps no messages for group %s: %s", topic, group, p.Reason)
 	case protocol.OwnerBlocked:
 		return warningf("name another dead-letter topic; if they belong in this one, give the right back, or "+adopt,
 			"the dead letters of group %s wait in %s, and are not written to %s: %s",
-			p.Group, p.Topic, cmp.Or(p.DeadLetters, "its dead-letter exchange"), p.Reason)
+			group, topic, cmp.Or(p.DeadLetters, "its dead-letter exchange"), p.Reason)
 	}
 	return warningf("if the group is as it should be, "+adopt,
-		"group %s of %s%s has no owner, so no rights are checked for it", p.Group, p.Topic, letters)
+		"group %s of %s%s has no owner, so no rights are checked for it", group, topic, letters)
 }
 
 // scheduleFindings names the schedules that send without a check of rights, or do not send. Every
@@ -80,17 +80,18 @@ func (e *examination) scheduleFindings() (found []finding) {
 	}
 	for _, p := range problems[:min(len(problems), maxOwnerFindings)] {
 		adopt := "`balsa schedule adopt " + safetext.Flag("--queue", p.Queue) + " " + safetext.Arguments(p.Name) + "` makes you its owner"
+		queue := e.names.Label(p.Queue)
 		switch {
 		case p.Former != "":
 			found = append(found, warningf("delete the schedule, or if it should go on, "+adopt,
 				"schedule %s of queue %s still sends for %s, who was deleted or is no longer a super user",
-				p.Name, p.Queue, p.Former))
+				p.Name, queue, p.Former))
 		case p.Reason == "":
 			found = append(found, warningf("if the schedule is as it should be, "+adopt,
-				"schedule %s of queue %s has no owner, so no rights are checked for it", p.Name, p.Queue))
+				"schedule %s of queue %s has no owner, so no rights are checked for it", p.Name, queue))
 		default:
 			found = append(found, warningf("if the schedule should go on, give the right back, or "+adopt,
-				"schedule %s of queue %s sends nothing: %s", p.Name, p.Queue, p.Reason))
+				"schedule %s of queue %s sends nothing: %s", p.Name, queue, p.Reason))
 		}
 	}
 	if rest := len(problems) - len(found); rest > 0 {

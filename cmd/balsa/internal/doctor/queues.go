@@ -24,7 +24,7 @@ func (e *examination) judgeQueues() []finding {
 		}
 		if paused++; paused <= maxQueueFindings {
 			found = append(found, warningf("if it should go on, `balsa queue resume "+q.Name+"`",
-				"%s is paused", operator.QueueFor(q.Name, q.Paused...)))
+				"%s is paused", operator.QueueFor(e.names.Label(q.Name), e.labels(q.Paused)...)))
 		}
 	}
 	if paused > maxQueueFindings {
@@ -35,6 +35,15 @@ func (e *examination) judgeQueues() []finding {
 		return nil
 	}
 	return conclude("queues", "", found)
+}
+
+// labels returns the names that people know for the groups of a queue.
+func (e *examination) labels(groups []string) []string {
+	labels := make([]string, len(groups))
+	for i, group := range groups {
+		labels[i] = e.names.Label(group)
+	}
+	return labels
 }
 
 // fullFindings names the queues that are at their limit of length.
@@ -49,7 +58,8 @@ func (e *examination) fullFindings() (found []finding) {
 		if i == maxQueueFindings {
 			return append(found, warningf("`balsa queue stats` names them", "more queues are full: %d", len(full)-i))
 		}
-		found = append(found, warningf(operator.FullRemedy, "%s: %s", name, operator.WhyFull(full[name])))
+		found = append(found, warningf(operator.FullRemedy,
+			"%s: %s", e.names.Label(name), operator.WhyFull(full[name])))
 	}
 	return found
 }
@@ -70,7 +80,7 @@ func (e *examination) misplacedFindings() (found []finding) {
 	topics := slices.Sorted(maps.Keys(sums))
 	for _, topic := range topics[:min(len(topics), maxQueueFindings)] {
 		for _, a := range operator.WhyMisplaced(new(protocol.Misplaced(sums[topic])), time.Now()) {
-			found = append(found, warningf(a.Remedy, "%s: %s", topic, a.Problem))
+			found = append(found, warningf(a.Remedy, "%s: %s", e.names.Label(topic), a.Problem))
 		}
 	}
 	if rest := len(topics) - maxQueueFindings; rest > 0 {

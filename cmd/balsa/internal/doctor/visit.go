@@ -37,6 +37,7 @@ type examination struct {
 	idle     []idleGroup
 	moreIdle bool // there may be more of them
 	queues   []queue.Info
+	names    operator.QueueNames // for findings; their remedies name topics, which need no --vhost
 }
 
 // examinedNode is a node of the cluster, as the metadata has it and as it answers.
@@ -160,6 +161,14 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 	if err == nil { // a node that does not tell its groups would make List wait
 		e.queues, _ = queue.New(client).List(ctx) // Kafka may have no share groups
 	}
+	var named []string
+	for _, q := range e.queues {
+		named = append(named, q.Name)
+	}
+	for _, g := range e.idle {
+		named = append(named, g.name)
+	}
+	e.names = cluster.QueueNames(ctx, named...)
 	return nil
 }
 
