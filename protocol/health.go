@@ -33,7 +33,7 @@ type Health struct {
 	Queues *QueueHealth `json:"queues,omitempty"`
 	// Unheard is a broker that this one does not hear, although others do. Nil: there is none.
 	Unheard *int32 `json:"unheard,omitempty"`
-	// Partitions counts those of all topics, whatever the client may describe.
+	// Partitions counts the partitions of all topics, even if the client may not describe them.
 	Partitions PartitionHealth `json:"partitions,omitzero"`
 	// Limits is nil if the broker has refused no request at a limit in the last minutes.
 	Limits *LimitHealth `json:"limits,omitempty"`

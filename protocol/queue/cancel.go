@@ -63,8 +63,8 @@ func (q *Queues) CancelRunning(ctx context.Context, ids ...ID) ([]Cancellation, 
 // Promotion is the result of Promote for one message. It is due for its Groups.
 type Promotion = Cancellation
 
-// Promote makes delayed messages due now, also those that wait for a retry. They keep their ids and
-// delivery counts. A message that is due already is no error. Rights and errors are those of Cancel.
+// Promote makes delayed messages due now, including retries. They keep their ids and delivery
+// counts. A message that is due already is no error. Promote has the same rights and errors as Cancel.
 func (q *Queues) Promote(ctx context.Context, ids ...ID) ([]Promotion, error) {
 	return q.changeMessages(ctx, messageChange{tagged.Promote, queueing.MarksLevel, "promoting a message"}, ids)
 }

@@ -37,7 +37,7 @@ type RedriveOptions struct {
 	Progress  func(moved int, total int64)
 	Edit      func(*kgo.Record) // changes each message before it is sent; nil: they stay as they were
 	Discard   bool              // sends nothing: the dead letters are only deleted
-	AllGroups bool              // every group of the queue gets the messages, not only the one that gave them up
+	AllGroups bool              // sends to all groups of the queue, not only to the group that dead-lettered a message
 }
 
 // Redriven is the result of a redrive.
@@ -252,10 +252,10 @@ func (r *redrive) pause(ctx context.Context, n int) bool {
 	return timers.Sleep(ctx, max(0, time.Until(due)))
 }
 
-// outcomes sorts the dead letters of a batch by what became of their messages.
+// outcomes sorts the dead letters of a batch by the result of their redrive.
 type outcomes struct {
 	moved, duplicates, blocked, failed []Place
-	first                              error // of those that failed
+	first                              error // of the first failure
 }
 
 // send sends the messages of dead letters, and acknowledges the dead letters whose message the queue
