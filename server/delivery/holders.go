@@ -23,9 +23,9 @@ type Holding struct {
 	Seen []Lock // a client has had these, but their acknowledgement has failed
 }
 
-// Reconcile makes the locks of a member match its own view. It releases the records in Seen, and
-// returns those that the member has never got. lost are the records in Held that are no longer the
-// member's, and may be delivered again. Errors are those of Acknowledge.
+// Reconcile makes the locks of a member match its own view. It releases the records in Seen.
+// Records in neither list go back to the queue as if they were never delivered. lost are the records in Held
+// that are no longer the member's, and may be delivered again. Errors are those of Acknowledge.
 func (e *Engine) Reconcile(group, member string, h Holding) (lost []Lock, _ *Decision, _ error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

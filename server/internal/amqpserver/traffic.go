@@ -142,7 +142,7 @@ type QueueCounts struct {
 type Traffic struct {
 	routing.Traffic
 
-	Queues map[string]QueueCounts // by topic, without those that had no message
+	Queues map[string]QueueCounts // by topic; a topic without messages has no entry
 }
 
 // Traffic asks all nodes for their counts. It takes a second if a node hangs.

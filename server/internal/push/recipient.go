@@ -31,7 +31,7 @@ type recipient struct {
 	taken        int64      // records that the session has confirmed
 	pending      int64      // records that were acquired, and have no receipt yet
 	pendingBytes int        // of their batches
-	queue        []outgoing // those of them that wait for the sender
+	queue        []outgoing // the pending records that wait for the sender
 	sending      bool       // a goroutine sends them
 	removed      bool
 

@@ -34,7 +34,7 @@ type Consumer interface {
 // Demand is the credit of a consumer.
 type Demand struct {
 	Messages int
-	// Once asks only for the messages that are available now, whatever other consumers wait. Otherwise the
+	// Once asks only for the messages that are available now, even if other consumers wait. Otherwise the
 	// credit stands.
 	Once bool
 }
