@@ -69,6 +69,30 @@ func (s *suite) take(cl *kgo.Client, n int) {
 	s.Must(cl.FlushAcks(s.Within(timeout)))
 }
 
+// awaitAssignments waits until n members have a partition. The first members of a group get theirs with
+// their second heartbeat, which franz-go sends after a second.
+func (s *suite) awaitAssignments(n int) {
+	s.Helper()
+	s.Eventually("an assignment for each member", timeout, func(ctx context.Context) error {
+		req := kmsg.NewPtrShareGroupDescribeRequest()
+		req.GroupIDs = []string{group}
+		resp, err := req.RequestWith(ctx, s.Client)
+		if err != nil {
+			return err
+		}
+		assigned := 0
+		for _, m := range resp.Groups[0].Members {
+			if len(m.Assignment.TopicPartitions) > 0 {
+				assigned++
+			}
+		}
+		if assigned < n {
+			return fmt.Errorf("%d of %d", assigned, n)
+		}
+		return nil
+	})
+}
+
 // TestSpread has many workers on a queue of one partition. Each must get about the same number of
 // messages.
 func TestSpread(t *testing.T) {
@@ -93,6 +117,7 @@ func TestSpread(t *testing.T) {
 		})
 	}
 	const each = 200
+	s.awaitAssignments(*spread)
 	began := time.Now()
 	s.fill(each * *spread)
 	counts := func() (all []int64) {
