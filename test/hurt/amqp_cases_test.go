@@ -90,6 +90,9 @@ func declareTooMuch(u *user) {
 	u.connect().Do(&amqp.ExchangeDeclare{Exchange: "a-events", Type: routing.Topic})
 	u.wantRefusal(repeat(func(i int) amqp.Method { return &amqp.QueueDeclare{Queue: u.own(i)} }),
 		amqp.PreconditionFailed, bounds.Replicas.String())
+	for range 3 { // without these channels, consumers would first reach the limit of the cluster
+		u.must(onChannels(u.connect(), 1000, openChannel))
+	}
 	u.wantRefusal(repeat(func(int) amqp.Method { return &amqp.BasicConsume{Queue: "a-0"} }),
 		amqp.ResourceError, bounds.AMQPChannels.String())
 	u.wantRefusal(repeat(func(i int) amqp.Method {
