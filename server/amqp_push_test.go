@@ -197,6 +197,36 @@ func TestAMQPMessagesNeedOnlyTwoRequests(t *testing.T) {
 	}
 }
 
+// Other clients can store a message that is larger than the node's memory for deliveries.
+func TestAMQPRefusesADeliveryThatNeverFits(t *testing.T) {
+	t.Parallel()
+	c := configWithAMQP(t)
+	c.LimitsPercent = 1
+	s, _ := launch(t, platform.OS(), c)
+	n, producer := connectAMQP(t, s), kafkaClient(t, s, kgo.ProducerBatchMaxBytes(4<<20))
+	n.Do(&amqp.QueueDeclare{Queue: "get"}, &amqp.QueueDeclare{Queue: "consume"},
+		&amqp.QueueDeclare{Queue: "stream", Durable: true, Arguments: asStream})
+	for name, methods := range map[string][]amqp.Method{
+		"get":     {&amqp.BasicGet{Queue: "get"}},
+		"consume": {&amqp.BasicConsume{Queue: "consume"}},
+		"stream":  consumeStream("stream", "first"),
+	} {
+		mustProduce(t, producer, name, 0, strings.Repeat("x", 2<<20))
+		reader := connectAMQP(t, s)
+		reader.Do()
+		for _, m := range methods {
+			reader.Send(1, m)
+		}
+		var err error
+		for err == nil {
+			_, err = reader.Reply()
+		}
+		if amqpclient.Code(err) != amqp.ResourceError || !strings.Contains(err.Error(), "limits-percent") {
+			t.Errorf("%s: got %v, want RESOURCE_ERROR with its remedy", name, err)
+		}
+	}
+}
+
 // The first workers leave their prefetched messages in the node's memory. Then the last one waits.
 func TestAMQPDeliveriesWaitForMemory(t *testing.T) {
 	t.Parallel()

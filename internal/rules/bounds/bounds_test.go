@@ -43,6 +43,17 @@ func TestRoomForEachUser(t *testing.T) {
 	}
 }
 
+func TestNeverFits(t *testing.T) {
+	l := (*Guard)(nil).Ledger(Schedules)
+	l.SetLimit(600)
+	l.Add("b", 500)
+	for user, most := range map[string]int64{"a": 500, "b": 500, "": 600} {
+		if l.NeverFits(user, most) || !l.NeverFits(user, most+1) {
+			t.Errorf("the largest amount for %q is not %d", user, most)
+		}
+	}
+}
+
 func TestAccountChangesItsUser(t *testing.T) {
 	l := (*Guard)(nil).Ledger(Schedules)
 	a := l.Open("a")

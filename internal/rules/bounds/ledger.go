@@ -75,6 +75,14 @@ func (l *Ledger) Fits(user string, n int64) bool {
 	return l.refusal(user, n) == nil
 }
 
+// NeverFits says whether n is too much for a user even if the ledger is empty. Waiting is then useless.
+func (l *Ledger) NeverFits(user string, n int64) bool {
+	if user == "" {
+		return n > l.Limit()
+	}
+	return n > ForOne(l.Limit())
+}
+
 // Check returns a *Refusal if a user may not have n more, and reports it to the Guard.
 func (l *Ledger) Check(user string, n int64) error {
 	l.mu.Lock()

@@ -30,7 +30,7 @@ type getter struct {
 	answered chan struct{} // closed when it has answered
 	got      *gotten
 	needs    int         // bytes of output that a refused message has lacked
-	refused  *amqp.Error // the limit on unacknowledged messages
+	refused  *amqp.Error // at a limit for which it does not wait
 	err      error       // the last one of the session
 }
 
@@ -204,6 +204,7 @@ func (g *getter) Deliver(from *push.Session, messages []push.Message) (taken int
 	m := &messages[0]
 	if !conn.hasOutputRoom(len(m.Value)) {
 		g.needs = len(m.Value) + 1
+		g.refused = conn.refuseOversized(g.needs)
 		return 0
 	}
 	if g.refused = conn.take(unackedBytes); g.refused != nil {

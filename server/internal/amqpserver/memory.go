@@ -53,7 +53,7 @@ func (c *conn) reserve(bytes int) *amqp.Error {
 			return err
 		}
 		c.server.evictStalled()
-		hopeless := int64(bytes) > c.server.inbound.Limit()
+		hopeless := c.server.inbound.NeverFits(c.user, int64(bytes))
 		if hopeless || waited >= roomTimeout || !timers.Sleep(c.alive, roomPause) {
 			if err := c.server.inbound.Check(c.user, int64(bytes)); err != nil {
 				return amqp.Errorf(amqp.ResourceError, "%v", err)
@@ -151,15 +151,16 @@ func (c *conn) countOutput(bytes int) {
 
 // hasOutputRoom says whether the output may grow by a message of some size. The caller holds c.mu.
 func (c *conn) hasOutputRoom(bytes int) bool {
-	return c.output.unsent < maxOutput/2 && c.checkOutbound(bytes) == nil
+	return c.output.unsent < maxOutput/2 &&
+		(c.output.unsent+bytes <= freeBytes || c.server.outbound.Check(c.user, int64(bytes)+1) == nil)
 }
 
-// checkOutbound refuses more output if the node's limit has no room for it. The caller holds c.mu.
-func (c *conn) checkOutbound(bytes int) error {
-	if c.output.unsent+bytes <= freeBytes {
-		return nil
+// refuseOversized returns an error if hasOutputRoom can never be true for a size.
+func (c *conn) refuseOversized(bytes int) *amqp.Error {
+	if limit, n := c.server.outbound, int64(bytes)+1; limit.NeverFits(c.user, n) {
+		return amqp.Errorf(amqp.ResourceError, "the next message is too large: %v", limit.Check(c.user, n))
 	}
-	return c.server.outbound.Check(c.user, int64(bytes)+1)
+	return nil
 }
 
 // take takes memory for a channel, a consumer or unacknowledged messages.

@@ -13,6 +13,10 @@ import (
 func (c *consumer) starve(bytes int) {
 	s := c.channel.server
 	c.needs = bytes + 1
+	if err := c.channel.conn.refuseOversized(c.needs); err != nil {
+		c.channel.conn.failLocked(err, consumeID)
+		return
+	}
 	c.channel.refreshLine(nil) // others may wait behind it
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -138,6 +138,10 @@ func (r *streamReader) awaitRoom(bytes int) bool {
 		conn.mu.Lock()
 		running, room := r.awaitCredit(), conn.hasOutputRoom(bytes)
 		room = room && conn.server.channels.Fits(conn.user, unackedBytes)
+		if err := conn.refuseOversized(bytes); running && err != nil {
+			conn.failLocked(err, consumeID)
+			running = false
+		}
 		conn.mu.Unlock()
 		if !running || room {
 			return running
