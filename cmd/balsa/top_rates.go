@@ -15,7 +15,7 @@ type positions struct {
 	at      time.Time
 	ends    map[operator.Partition]int64
 	groups  map[string]map[operator.Partition]groupPosition
-	missing []string // says what could not be read
+	missing []string // names the parts that could not be read
 	names   operator.QueueNames
 }
 

@@ -20,8 +20,8 @@ func (s *State) AbortOngoing() {
 	}
 }
 
-// Outcomes returns a function that tells a restore what this shard knows of a transaction that is
-// open in a partition. Producers that it does not know have verdict.Abort.
+// Outcomes returns a function that gives a restore this shard's outcome for a transaction that is
+// open in a partition. Unknown producers have verdict.Abort.
 func (s *State) Outcomes() func(p Partition, producerID int64, epoch int16) verdict.Outcome {
 	byProducer := make(map[int64]*stored, len(s.transactions))
 	for _, t := range s.transactions {

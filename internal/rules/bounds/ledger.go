@@ -76,11 +76,14 @@ func (l *Ledger) Fits(user string, n int64) bool {
 }
 
 // NeverFits says whether n is too much for a user even if the ledger is empty. Waiting is then useless.
-func (l *Ledger) NeverFits(user string, n int64) bool {
+func (l *Ledger) NeverFits(user string, n int64) bool { return n > roomFor(user, l.Limit()) }
+
+// roomFor returns how much of a free amount a user may take.
+func roomFor(user string, free int64) int64 {
 	if user == "" {
-		return n > l.Limit()
+		return free
 	}
-	return n > ForOne(l.Limit())
+	return ForOne(free)
 }
 
 // Check returns a *Refusal if a user may not have n more, and reports it to the Guard.
@@ -104,10 +107,7 @@ func (l *Ledger) Take(user string, n int64) error {
 
 func (l *Ledger) refusal(user string, n int64) *Refusal {
 	own := l.held[user]
-	room := max(l.limit-(l.all-l.counted(own)), 0)
-	if user != "" {
-		room = ForOne(room)
-	}
+	room := roomFor(user, max(l.limit-(l.all-l.counted(own)), 0))
 	if n <= 0 || own+n <= room {
 		return nil
 	}

@@ -138,13 +138,13 @@ func (r *streamReader) awaitRoom(bytes int) bool {
 		conn.mu.Lock()
 		running, room := r.awaitCredit(), conn.hasOutputRoom(bytes)
 		room = room && conn.server.channels.Fits(conn.user, unackedBytes)
-		if err := conn.refuseOversized(bytes); running && err != nil {
-			conn.failLocked(err, consumeID)
-			running = false
-		}
 		conn.mu.Unlock()
 		if !running || room {
 			return running
+		}
+		if err := conn.refuseOversized(bytes); err != nil {
+			conn.fail(err, consumeID)
+			return false
 		}
 		if !timers.Sleep(r.running, roomPause) {
 			return false

@@ -44,10 +44,11 @@ func (s *Service) linkTo(node raft.NodeID) *leaderLink {
 func (s *Service) renewAll() {
 	var silent []raft.NodeID
 	s.mu.Lock()
+	if len(s.sessions) == 0 {
+		s.mu.Unlock()
+		return
+	}
 	for node := range s.Image().Brokers {
-		if len(s.sessions) == 0 {
-			break
-		}
 		link := s.linkTo(node)
 		if (link.renewing || link.failed) && len(link.sessions) > 0 {
 			silent = append(silent, node)
@@ -73,7 +74,7 @@ func (s *Service) renewAt(node raft.NodeID, link *leaderLink, r renewal) {
 		return
 	}
 	link.renewal.lease, link.renewal.notices = answer.lease, answer.notices
-	lapsed := len(link.sessions) > min(link.sessions[answer.lease], 1)
+	lapsed := len(link.sessions) > min(link.sessions[answer.lease], 1) // some session has another lease
 	s.mu.Unlock()
 	for _, dropped := range answer.dropped {
 		s.detachEpoch(dropped)
