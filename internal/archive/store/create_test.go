@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
@@ -55,6 +56,13 @@ func TestCreate(t *testing.T) {
 		"s3 conflict": {refusing(409, "ConditionalRequestConflict", 2), true},
 		"s3 400":      {refusing(400, "InvalidArgument", 1000), false},
 		"s3 501":      {refusing(501, "NotImplemented", 1000), false},
+		"s3 that ignores the header, and throttles": {func(t *testing.T) *store.Opened {
+			var n atomic.Int32
+			return conditionalS3(t, func(w http.ResponseWriter, r *http.Request) bool {
+				r.Header.Del("If-None-Match")
+				return n.Add(1) == 2 && refuse(w, 429, "SlowDown", "")
+			})
+		}, false},
 		"s3 that ignores the header": {func(t *testing.T) *store.Opened {
 			return conditionalS3(t, func(_ http.ResponseWriter, r *http.Request) bool {
 				r.Header.Del("If-None-Match")
@@ -80,6 +88,17 @@ func TestCreate(t *testing.T) {
 				wantOneWinner(t, s)
 			}
 		})
+	}
+}
+
+func TestCreateWritesANameOnceASecond(t *testing.T) {
+	var writes []time.Time
+	s := conditionalS3(t, func(http.ResponseWriter, *http.Request) bool {
+		writes = append(writes, time.Now())
+		return false
+	})
+	if must(s.Create(t.Context(), "a", nil)); len(writes) != 2 || writes[1].Sub(writes[0]) < time.Second {
+		t.Errorf("the store got writes at %v", writes)
 	}
 }
 

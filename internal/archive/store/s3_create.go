@@ -4,14 +4,20 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 
 	"balsa/internal/timers"
 )
 
-// conflictTries limits the attempts of a conditional PUT that meets a concurrent one.
-const conflictTries = 5
+const (
+	// conflictTries limits the attempts of a conditional PUT that meets a concurrent one.
+	conflictTries = 5
+	// rewritePause is the wait before an object is written again. Some stores take only one write a
+	// second to an object.
+	rewritePause = 1100 * time.Millisecond
+)
 
 // PutIfAbsent implements Conditional with If-None-Match. Some stores ignore that header, so a
 // success counts only once this store has refused such a PUT. Until then the PUT is repeated.
@@ -22,15 +28,16 @@ func (b *bucket) PutIfAbsent(ctx context.Context, name string, content []byte) e
 	if err := b.putIfNoneMatch(ctx, name, content); err != nil || b.keepsConditions.Load() {
 		return err
 	}
-	err := b.putIfNoneMatch(ctx, name, content)
-	if errors.Is(err, ErrExists) {
+	if !timers.Sleep(ctx, rewritePause) {
+		return ctx.Err()
+	}
+	switch err := b.putIfNoneMatch(ctx, name, content); {
+	case errors.Is(err, ErrExists):
 		return nil
-	}
-	if err == nil {
+	case err == nil:
 		b.ignoresConditions.Store(true)
-		return errors.ErrUnsupported
 	}
-	return err
+	return errors.ErrUnsupported // after any other answer, too: the object is written
 }
 
 func (b *bucket) putIfNoneMatch(ctx context.Context, name string, content []byte) error {
@@ -43,7 +50,8 @@ func (b *bucket) putIfNoneMatch(ctx context.Context, name string, content []byte
 			case r.StatusCode == http.StatusPreconditionFailed:
 				b.keepsConditions.Store(true)
 				return ErrExists
-			case r.StatusCode == http.StatusNotImplemented, r.StatusCode == http.StatusBadRequest && b.remedy(r) == "":
+			case r.StatusCode == http.StatusNotImplemented,
+				r.StatusCode == http.StatusBadRequest && b.remedy(r) == "" && !isFull(r):
 				return errors.ErrUnsupported
 			case r.StatusCode != http.StatusConflict || try == conflictTries || !timers.Sleep(ctx, retryPause):
 				return err

@@ -57,6 +57,11 @@ func (b *bucket) explainResponse(op string, r minio.ErrorResponse) error {
 	switch {
 	case op == "delete" && isLocked(r):
 		return fmt.Errorf("the bucket locks the object: it can be deleted when its retention ends (%s)", answer)
+	case (op == "put" || op == "create") && isFull(r):
+		return fmt.Errorf("%w (%s): %s", ErrFull, answer, fullRemedy)
+	case mentions(r, "maxversions", "too many versions", "number of versions"):
+		return fmt.Errorf("the bucket allows no further version of the object: delete its noncurrent versions, "+
+			"and add a lifecycle rule that expires them (%s)", answer)
 	case op == "put" && lacksChecksum(r):
 		return fmt.Errorf("the bucket now wants checksums, as with Object Lock: the next upload has one (%s)", answer)
 	}
@@ -108,6 +113,13 @@ func (b *bucket) remedy(r minio.ErrorResponse) string {
 		return "the store wants TLS: use the endpoint https://" + b.endpoint.Host
 	}
 	return ""
+}
+
+// isFull reports whether a write has met the end of the store's disks, or a quota. Each store has
+// its own code for that.
+func isFull(r minio.ErrorResponse) bool {
+	return r.StatusCode == http.StatusInsufficientStorage ||
+		r.StatusCode != http.StatusTooManyRequests && mentions(r, "quota", "cap exceeded", "no space left")
 }
 
 func isWrongRegion(r minio.ErrorResponse) bool {

@@ -36,9 +36,14 @@ var (
 	// ErrSettings means that the settings are wrong, so that trying again does not help: the bucket
 	// or the folder does not exist, or the store refuses the credentials.
 	ErrSettings = errors.New("wrong settings of the archive")
+	// ErrFull means that the store has no room for an object. Deletions still work.
+	ErrFull = errors.New("the store is full")
 	// ErrDamaged means that an object does not have the bytes that were written.
 	ErrDamaged = errors.New("damaged object")
 )
+
+// fullRemedy ends an ErrFull.
+const fullRemedy = "raise its limit, or shorten the retention of tiered topics; with a backup, backup-retention too"
 
 // IsLoss reports whether err says that an object is gone or damaged.
 func IsLoss(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrDamaged) }
