@@ -36,12 +36,17 @@ func (l *unvisited) Close() error {
 func (*unvisited) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092} }
 
 // newInBubble returns a broker with ACLs, for a synctest bubble.
-func newInBubble(t *testing.T, dir string, logger *slog.Logger) *Server {
+func newInBubble(
+	t *testing.T, dir string, logger *slog.Logger, changes ...func(*config.Config, *platform.Platform),
+) *Server {
 	t.Helper()
 	c, p := config.Default(), platform.OS()
 	c.Listen, c.DataDir, c.Authorize, c.SuperUsers = "127.0.0.1:9092", dir, true, []string{"User:root"}
 	p.Listen = func(string) (net.Listener, error) { return &unvisited{closed: make(chan struct{})}, nil }
 	p.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+	for _, change := range changes {
+		change(&c, &p)
+	}
 	s, err := NewOn(p, c, logger)
 	if err != nil {
 		t.Fatal(err)

@@ -43,6 +43,7 @@ func TestBackupMends(t *testing.T) {
 
 		for _, lost := range []string{lease.ClaimName, lease.LeasesFolder + "/"} {
 			s.removeAll(lost)
+			writeMore("just after the loss of " + lost) // an idle node would look only after minutes
 			s.awaitObjects(lease.ClaimName, "leases/node-1.json", "leases/node-2.json", "leases/node-3.json")
 			writeMore("without " + lost)
 			if out := s.balsa(s.from("backup", "verify")...); strings.Contains(out, "warning") {

@@ -10,6 +10,7 @@ import (
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store"
 	"balsa/internal/timers"
+	"balsa/raft"
 )
 
 const (
@@ -21,6 +22,8 @@ const (
 	pageNames = 1000
 	// auditLife is how long the last step of the audit counts as proof.
 	auditLife = 2 * time.Minute
+	// longestPause is the longest time between two steps. An idle cluster always takes it.
+	longestPause = auditLife / 2
 	// sureLosses is the number of missing objects of an hour after which a listing is believed.
 	sureLosses = 8
 )
@@ -58,6 +61,8 @@ type auditor struct {
 	hours  map[string]*auditedHour
 	from   int64  // older objects are left out
 	cursor string // the older hour that was checked last
+	// heads are from the leases. They are nil if the cluster has been busy since they were read.
+	heads map[raft.NodeID]*lease.Progress
 }
 
 // auditedHour is the auditor's knowledge of one hour.
@@ -76,29 +81,44 @@ type finding struct {
 
 func (w *Writer) runAudit(ctx context.Context) {
 	var a *auditor
-	for pause := time.Duration(0); timers.Sleep(ctx, pause); {
-		if pause = time.Second; w.Metadata(ctx, false) == nil {
+	var busyDue, idleDue time.Time // of the next step
+	for pause := time.Duration(0); timers.Sleep(ctx, pause); pause = time.Second {
+		if w.Metadata(ctx, false) == nil {
 			a = nil
 			w.audited.Store(nil)
 			continue
 		}
+		due := idleDue
 		if a == nil {
-			a = &auditor{Writer: w, hours: map[string]*auditedHour{}}
+			a, due = &auditor{Writer: w, hours: map[string]*auditedHour{}}, time.Time{}
+		} else if !w.Idle() {
+			a.heads, due = nil, busyDue
+		}
+		if time.Now().Before(due) {
+			continue
 		}
 		pages, err := a.step(ctx, time.Now())
 		w.Health.Report(health.Check, "the backup", err)
-		pause = min(time.Duration(max(pages, 1))*pagePause, auditLife/2)
+		busyDue = time.Now().Add(min(time.Duration(max(pages, 1))*pagePause, longestPause))
+		if idleDue = time.Now().Add(longestPause); err != nil {
+			idleDue = busyDue
+		}
 	}
 }
 
 // step returns the number of pages that it has listed.
 func (a *auditor) step(ctx context.Context, now time.Time) (pages int, err error) {
-	leases, _, err := lease.ReadAll(ctx, a.Store)
-	if err != nil {
-		return 1, err
+	heads := a.heads
+	if heads == nil {
+		leases, _, err := lease.ReadAll(ctx, a.Store)
+		if err != nil {
+			return 1, err
+		}
+		if heads = headsIn(leases, a.Timeline); a.Idle() {
+			a.heads = heads
+		}
 	}
 	own := a.Lease.Progress()
-	heads := headsIn(leases, a.Timeline)
 	heads[a.Node] = &own // the store may have an older lease
 	since := own.Since
 	for _, head := range heads {

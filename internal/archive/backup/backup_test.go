@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"balsa/internal/archive/archivetest"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store/storetest"
 	"balsa/internal/wire"
 )
@@ -164,7 +165,7 @@ func TestExpiryKeepsTheRetention(t *testing.T) {
 		states[f.round()] = f.all()
 	}
 	last := f.round()
-	f.Must(retention.Expire(t.Context(), f.Store, f.writer.Timeline))
+	f.Must(retention.Expire(t.Context(), f.Store, f.writer.Timeline, nil))
 	r, err := NewReader(t.Context(), f.opened, Latest)
 	f.Must(err)
 	if most := int((time.Duration(retention)+retention.snapshotAge())/time.Hour) + 3; len(r.hours) > most {
@@ -177,6 +178,28 @@ func TestExpiryKeepsTheRetention(t *testing.T) {
 	}
 }
 
+func TestACopyWithAShorterRetentionExpiresNothingItInherited(t *testing.T) {
+	f := newFixture(t)
+	f.now = time.Now().Add(-time.Duration(retention))
+	f.Fill(1)
+	first, want := f.round(), f.all()
+	for f.now.Before(time.Now().Add(-2 * time.Hour)) {
+		f.now = f.now.Add(time.Hour)
+		f.Fill(1)
+		f.round()
+	}
+	holds := lease.Holds{{Until: time.Now().Add(lease.HoldTime).UnixMilli(), Retention: time.Duration(retention)}}
+	f.Must(Retention(time.Minute).Expire(t.Context(), f.Store, f.writer.Timeline, holds))
+	f.check(first, want)
+}
+
+func TestAnUnchangedRetentionIsNotWrittenAgain(t *testing.T) {
+	f := newFixture(t)
+	f.Must(retention.write(t.Context(), f.Store))
+	f.failPuts(storetest.Fault{Before: errors.New("too many versions")})
+	f.Must(retention.write(t.Context(), f.Store))
+}
+
 func TestExpiryKeepsTheLastBackupOfAPartition(t *testing.T) {
 	f := newFixture(t)
 	f.now = time.Now().Add(-5 * time.Duration(retention))
@@ -186,7 +209,7 @@ func TestExpiryKeepsTheLastBackupOfAPartition(t *testing.T) {
 		f.now = f.now.Add(time.Duration(retention) / 2)
 		f.writer.round(t.Context(), f.now, nil)
 	}
-	f.Must(retention.Expire(t.Context(), f.Store, f.writer.Timeline))
+	f.Must(retention.Expire(t.Context(), f.Store, f.writer.Timeline, nil))
 	if got, plan := f.restore(Latest); len(got) != 3 || len(plan.Losses) != 1 || !strings.Contains(plan.Losses[0].Error(), "no leader") {
 		t.Errorf("%d records, losses %v", len(got), plan.Losses)
 	}

@@ -69,6 +69,7 @@ func (f *fixture) newWriter() {
 		Metadata:      func(context.Context, bool) *cluster.Image { return f.Image },
 		IsTiered:      func(_ *cluster.Image, t *cluster.Topic) bool { return t.Configs["remote.storage.enable"] == "true" },
 		LacksSegments: func(raft.GroupID) bool { return false },
+		Idle:          func() bool { return false },
 	})
 	f.auditor = &auditor{Writer: f.writer, hours: map[string]*auditedHour{}}
 }

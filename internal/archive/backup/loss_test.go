@@ -243,7 +243,7 @@ func TestAPromotionNeverMixesHistories(t *testing.T) {
 		other.Configure("retention.ms=-1")
 		other.round()
 		other.round()
-		f.Must(retention.Expire(t.Context(), f.Store, other.writer.Timeline))
+		f.Must(retention.Expire(t.Context(), f.Store, other.writer.Timeline, nil))
 		other.check(Latest, other.all())
 	}
 	if left := f.backupObjects(); len(left) > 0 {

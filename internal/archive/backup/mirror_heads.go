@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -75,6 +76,21 @@ func (p headPosition) after(q headPosition) bool {
 	return cmp.Or(cmp.Compare(p.Promotion.Timeline, q.Promotion.Timeline), cmp.Compare(p.Sequence, q.Sequence)) > 0
 }
 
+// positions returns the position of each object. All objects of a lease count under the name of
+// its head, with the latest position.
+func (h archiveHeads) positions() map[string]headPosition {
+	positions := map[string]headPosition{}
+	for name, content := range h {
+		if node, ok := lease.NodeOf(path.Base(name)); ok {
+			name = lease.Name(node)
+		}
+		if p := parseHeadPosition(content); p.after(positions[name]) {
+			positions[name] = p
+		}
+	}
+	return positions
+}
+
 // begin checks both places, and makes the target an archive of the source's cluster. It returns the
 // heads of the source.
 func (j *Mirror) begin(ctx context.Context) (archiveHeads, error) {
@@ -131,8 +147,9 @@ func (j *Mirror) checkTarget(ctx context.Context, own lease.Claim, source, targe
 	case err != nil:
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(target)) {
-		if parseHeadPosition(target[name]).after(parseHeadPosition(source[name])) {
+	inSource, inTarget := source.positions(), target.positions()
+	for _, name := range slices.Sorted(maps.Keys(inTarget)) {
+		if inTarget[name].after(inSource[name]) {
 			return refuseTarget("the cluster has gone on writing to %s: its %s is ahead of the source's. "+
 				"The source is the older one, and must not overwrite it", to, name)
 		}
@@ -166,8 +183,7 @@ func (j *Mirror) finish(ctx context.Context, source archiveHeads) error {
 		return err
 	}
 	j.result.InUse = !maps.EqualFunc(source, now, bytes.Equal)
-	for _, content := range now {
-		p := parseHeadPosition(content)
+	for _, p := range now.positions() {
 		j.result.InUse = j.result.InUse || p.Sequence > 0 && !p.Released
 	}
 	return j.writeHeads(ctx, source, slices.Sorted(maps.Keys(source)))

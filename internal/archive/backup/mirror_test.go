@@ -110,6 +110,23 @@ func TestCopiesWithTheKeyOfTheTarget(t *testing.T) {
 	}
 }
 
+func TestSecondCopyFollowsALeaseToItsNextName(t *testing.T) {
+	from, to := newArchive(t, false), newPlace(t, false)
+	const renewal = "leases/node-1.renewal-p"
+	from.lease(0, 11, false)
+	from.put(from.Plain, renewal, `{"sequence":12}`)
+	must(run(from, to, false))
+	from.memory.Lose(renewal)
+	from.lease(0, 13, true)
+	if r, err := run(from, to, false); err != nil || r.InUse {
+		t.Errorf("after a clean stop: %+v, %v", r, err)
+	}
+	to.put(to.Plain, renewal+"2", `{"sequence":14}`)
+	if _, err := run(from, to, false); !errors.Is(err, backup.ErrMirrorTarget) {
+		t.Errorf("with a target that has gone on: %v", err)
+	}
+}
+
 func TestSecondCopyTakesTheChanges(t *testing.T) {
 	from, to := newArchive(t, true), newPlace(t, true)
 	from.lease(0, 11, false)

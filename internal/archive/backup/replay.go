@@ -38,7 +38,7 @@ const (
 	// smallObject is how much the first request for an object with entries reads.
 	smallObject = 2 << 20
 	// staleAge is the time after which a group for which no node has vouched counts as a loss.
-	staleAge = 2*vouchInterval + time.Minute
+	staleAge = vouchInterval + time.Minute
 )
 
 // Replay reads the backup of the groups up to the point, and checks every byte that it reads. It

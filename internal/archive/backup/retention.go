@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
 	"balsa/internal/wire"
@@ -33,7 +34,11 @@ func (r *Retention) Fields(f *wire.Fields) {
 	wire.Int(f, r)
 }
 
+// write stores the retention, unless the store has it: some buckets limit the versions of an object.
 func (r Retention) write(ctx context.Context, s store.Store) error {
+	if stored, err := ReadRetention(ctx, s); err == nil && stored == r {
+		return nil
+	}
 	return object.Put(ctx, s, retentionName, withTable(&r, nil))
 }
 
@@ -59,13 +64,13 @@ func (r Retention) ExpiryInterval() time.Duration { return r.snapshotAge() }
 // Expire deletes the hours that no restore within the retention needs. It counts back from the last
 // round and not from the clock, and keeps the snapshots of that time however old they are. So the
 // last backup of a partition is never deleted, even if it got no newer one for long.
-func (r Retention) Expire(ctx context.Context, s store.Store, present Timeline) error {
+func (r Retention) Expire(ctx context.Context, s store.Store, present Timeline, holds lease.Holds) error {
 	reader, err := newReader(ctx, retrying{s}, present)
 	if err != nil {
 		return err
 	}
 	point, err := reader.Point(ctx, time.Now().UnixMilli())
-	oldest := point - time.Duration(r).Milliseconds()
+	oldest := holds.OldestPoint(time.Duration(r), point-time.Duration(r).Milliseconds())
 	var plan *Plan
 	if err == nil {
 		plan, err = reader.Plan(ctx, oldest, func(*cluster.Topic) bool { return true })

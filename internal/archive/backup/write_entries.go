@@ -32,8 +32,16 @@ type bundle struct {
 	point bool
 }
 
-// vouchInterval is how often a node lists the groups whose backup is current.
-const vouchInterval = 2 * time.Minute
+// vouchInterval is how often a node lists the groups whose backup is current. It is below staleAge.
+const vouchInterval = 4 * time.Minute
+
+// isVouchDue reports whether the round at a time lists the current groups. The nodes take turns, so
+// that the requests of an idle cluster are spread.
+func (w *Writer) isVouchDue(at int64) bool {
+	interval := vouchInterval.Milliseconds()
+	phase := int64(w.Node) * interval / 3
+	return (at+phase)/interval != (w.vouched+phase)/interval
+}
 
 // writeEntries writes the entries of the groups up to their cuts, and names the groups that stay
 // behind. It writes an object without entries if a reader needs this round to know that the last
@@ -55,7 +63,7 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 			behind = append(behind, section{id: c.ID})
 		}
 		caughtUp := wasBehind && c.isCurrent() // by a snapshot; entries speak for themselves
-		if caughtUp || at-w.vouched >= vouchInterval.Milliseconds() && (c.current || c.isCurrent()) {
+		if caughtUp || w.isVouchDue(at) && (c.current || c.isCurrent()) {
 			current = append(current, c.ID)
 		}
 		point = point || wasBehind || c.behind

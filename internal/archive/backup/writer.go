@@ -43,8 +43,10 @@ type Config struct {
 	IsTiered func(*cluster.Image, *cluster.Topic) bool
 	// LacksSegments reports whether the store has lost segments of a partition that no disk has.
 	LacksSegments func(raft.GroupID) bool
-	Health        *health.Board
-	Logger        *slog.Logger
+	// Idle reports whether all nodes are idle.
+	Idle   func() bool
+	Health *health.Board
+	Logger *slog.Logger
 }
 
 // Lease keeps the end of a node's backup beyond the life of a Writer. A lease.Holder implements it.

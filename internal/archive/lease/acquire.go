@@ -1,13 +1,12 @@
 package lease
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
+	"balsa/internal/archive/store"
 	"balsa/internal/timers"
 )
 
@@ -15,6 +14,8 @@ import (
 type Cluster struct {
 	// Promotion is the id of the last promotion in the cluster's metadata; empty if there is none.
 	Promotion string
+	// Retention is that of the backup in the store; 0 if there is none.
+	Retention time.Duration
 	// Peers returns the states of the other nodes that answer.
 	Peers func(context.Context) map[int32]State
 	// Ahead is asked if the store has no lease of this node. It says how the archive's objects are
@@ -23,12 +24,15 @@ type Cluster struct {
 	Ahead func(ctx context.Context, renewed time.Time) (string, error)
 }
 
-// Acquire takes the lease in the timeline of a claim. It may wait for WatchTime. The error is
+// Acquire takes the lease in the timeline of a claim. It may wait for LongestWatch. The error is
 // ErrFenced if the node is a copy; it has then changed nothing in the store.
+//
+// If the store is full, a node whose disk knows the lease holds it without a write, so that it can
+// delete. Its first renewal then takes the lease.
 func (h *Holder) Acquire(ctx context.Context, c Claim, cluster Cluster) error {
 	h.renewing.Lock()
 	defer h.renewing.Unlock()
-	h.claim = c
+	h.claim, h.taken = c, false
 	h.change(func(s *State) { s.Held, s.Timeline = false, max(c.Timeline(), h.disk.Timeline) })
 	err := h.follow(c, cluster.Promotion)
 	var l *Lease
@@ -37,7 +41,14 @@ func (h *Holder) Acquire(ctx context.Context, c Claim, cluster Cluster) error {
 	}
 	if err == nil {
 		h.disk.LastOrder = cluster.Promotion
-		err = h.take(ctx, l)
+		if err = h.take(ctx, l); errors.Is(err, store.ErrFull) && l != nil {
+			err = nil
+		}
+	}
+	if err == nil {
+		h.mu.Lock()
+		h.state.Held, h.state.Copy, h.state.CopyIn, h.state.Rival = true, "", 0, ""
+		h.mu.Unlock()
 	}
 	if copied, ok := errors.AsType[copyError](err); ok {
 		if h.disk.Copy == "" {
@@ -111,7 +122,7 @@ func (h *Holder) standBy(ctx context.Context, reason string) error {
 	rival := ""
 	if l, err := Read(ctx, h.Store, h.Node); err != nil {
 		rival = h.State().Rival
-	} else if l != nil && !l.Released && l.Process != h.process && h.unchangedFor(l.Version) < WatchTime {
+	} else if l != nil && !l.Released && l.Process != h.process && h.unchangedFor(l) < l.watchTime() {
 		rival = l.Holder
 	}
 	var copyIn uint64
@@ -122,10 +133,10 @@ func (h *Holder) standBy(ctx context.Context, reason string) error {
 	return fmt.Errorf("%w: %s", ErrFenced, reason)
 }
 
-// unchangedFor returns the time since this process first saw a version of another process's lease.
-func (h *Holder) unchangedFor(v Version) time.Duration {
-	if v != h.seen || h.seenAt.IsZero() {
-		h.seen, h.seenAt = v, time.Now()
+// unchangedFor returns the time since this process first saw a write of another process's lease.
+func (h *Holder) unchangedFor(l *Lease) time.Duration {
+	if !l.isSameWrite(&h.seen) {
+		h.seen, h.seenAt = *l, time.Now()
 	}
 	return time.Since(h.seenAt)
 }
@@ -149,17 +160,25 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 			return nil, err
 		}
 		h.change(func(s *State) { s.Checked = true })
-		if l != nil && (l.Version != last.Version || !l.Renewed.Equal(last.Renewed)) {
+		pause, inherits := shortPause, l != nil && !h.disk.knows(l.Version)
+		if l != nil && !l.isSameWrite(&last) {
+			// At first, a change may be the late write of a process that has died.
+			if l.Version == last.Version && waited > WatchTime && !inherits {
+				return nil, h.copyOf(l)
+			}
 			last, unchanged = *l, 0
 		}
-		pause, inherits := shortPause, l != nil && !h.disk.knows(l.Version)
-		if h.isVacant(l) || unchanged >= WatchTime {
-			if agreed, err := h.askPeers(ctx, cluster, inherits, waited < peerWait); agreed || err != nil {
+		if h.isVacant(l) || unchanged >= l.watchTime() {
+			leased, agreed, err := h.askPeers(ctx, cluster, inherits, waited < peerWait)
+			if agreed && err == nil {
+				h.noteHolds(l, leased, cluster.Retention)
+			}
+			if agreed || err != nil {
 				return l, err
 			}
 			pause /= 5
 		} else if inherits { // a new disk in a copy would wait for ever, because the original renews
-			if _, err := h.askPeers(ctx, cluster, false, false); err != nil {
+			if _, _, err := h.askPeers(ctx, cluster, false, false); err != nil {
 				return nil, err
 			}
 		}
@@ -205,13 +224,16 @@ func (h *Holder) isVacant(l *Lease) bool {
 
 // askPeers reports whether the cluster is the archive's. A node with a lease proves that. Otherwise
 // the whole cluster has been down, and one copy among the nodes shows that all are: the images of
-// the others may be too young to tell. A node that inherits a lease needs the proof.
-func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, waits bool) (bool, error) {
+// the others may be too young to tell. A node that inherits a lease needs the proof. leased is the
+// state of the node with a lease, or nil.
+func (h *Holder) askPeers(
+	ctx context.Context, cluster Cluster, inherits, waits bool,
+) (leased *State, agreed bool, err error) {
 	unchecked := false
 	for node, peer := range cluster.Peers(ctx) {
 		switch {
 		case peer.Held:
-			return true, nil
+			return &peer, true, nil
 		case peer.CopyIn != 0 && peer.CopyIn == h.claim.ID():
 			h.copiedPeer = &node
 		case !peer.Checked:
@@ -222,97 +244,12 @@ func (h *Holder) askPeers(ctx context.Context, cluster Cluster, inherits, waits 
 	}
 	switch {
 	case h.copiedPeer != nil:
-		return false, suspicion(fmt.Sprintf("node %d of its cluster is a copy of the past, so this node may be one too. "+
+		err = suspicion(fmt.Sprintf("node %d of its cluster is a copy of the past, so this node may be one too. "+
 			"If only that node was rolled back, let it join with an empty data directory", *h.copiedPeer))
 	case inherits && (Promote{ID: cluster.Promotion}).IsRecovery() && cluster.Promotion != h.claim.Promotion.ID:
-		return false, suspicion("its cluster was recovered, and no node has a disk that knows its lease")
+		err = suspicion("its cluster was recovered, and no node has a disk that knows its lease")
 	case inherits:
-		return false, errors.New("this node has a new disk, and waits until another node has its lease")
+		err = errors.New("this node has a new disk, and waits until another node has its lease")
 	}
-	return !unchecked || !waits, nil
-}
-
-// take makes this process the holder. Of several that try it from the same lease, a token lets one
-// through.
-func (h *Holder) take(ctx context.Context, l *Lease) error {
-	if l != nil {
-		if !h.disk.knows(l.Version) && l.Backup != nil {
-			h.Publish(false, func(p *Progress) { *p = *l.Backup })
-		}
-		h.disk.note(l.Version) // so that many failed starts do not push it out
-	}
-	if !h.Backup { // its objects may be deleted by hand now
-		h.Publish(false, func(p *Progress) { *p = Progress{Confirmed: p.Confirmed} })
-	}
-	token, err := h.race(ctx, l)
-	if err != nil {
-		return err
-	}
-	began := time.Now()
-	switch now, err := h.read(ctx); {
-	case err != nil:
-		return err
-	case now != nil && !h.disk.knows(now.Version):
-		return errLostRace
-	}
-	if err := h.write(ctx, began, false); err != nil {
-		return err
-	}
-	if h.disk.Joining {
-		h.disk.Joining = false
-		_ = h.disk.write(h.FS, h.Record) // the next renewal writes it too
-	}
-	h.mu.Lock()
-	h.due, h.state.Copy, h.state.CopyIn, h.state.Rival = began.Add(renewInterval), "", 0, ""
-	h.mu.Unlock()
-	h.deleteTokens(ctx, token)
-	return nil
-}
-
-const errLostRace = copyError("another copy of its data directory has started at the same time, and has the lease")
-
-// race creates the token for the succession to a lease, and returns its base name.
-func (h *Holder) race(ctx context.Context, l *Lease) (string, error) {
-	after := Version{Process: "none", Sequence: uint64(h.claim.Timeline())}
-	if l != nil {
-		after = l.Version
-	}
-	token := fmt.Sprintf("%s%d-%s-%d", tokenPrefix(h.Node), h.claim.Archive, after.Process, after.Sequence)
-	if _, err := h.advance(); err != nil {
-		return "", err
-	}
-	won, err := createOnce(ctx, h.Store, LeasesFolder+"/"+token, []byte(h.process))
-	if err != nil || h.disk.knows(Version{Process: string(won)}) { // an earlier process may have crashed here
-		return token, err
-	}
-	return "", h.awaitWinner(ctx, LeasesFolder+"/"+token)
-}
-
-var errStaleToken = errors.New("deleted the token of a process that never took the lease")
-
-// awaitWinner returns errLostRace when the owner of a token has written the lease. The token alone
-// proves no rival: it may be damaged, or its owner may have died together with its disk.
-func (h *Holder) awaitWinner(ctx context.Context, token string) error {
-	for waited := time.Duration(0); ; waited += shortPause {
-		switch l, err := h.read(ctx); {
-		case err != nil:
-			return err
-		case l != nil && !h.disk.knows(l.Version):
-			return errLostRace
-		case waited >= WatchTime:
-			return cmp.Or(h.Store.Plain.Delete(ctx, token), errStaleToken)
-		case !timers.Sleep(ctx, shortPause):
-			return ctx.Err()
-		}
-	}
-}
-
-// deleteTokens deletes the node's tokens but one. That one tells readers that there is a lease.
-func (h *Holder) deleteTokens(ctx context.Context, kept string) {
-	names, _ := h.Store.Plain.List(ctx, LeasesFolder) // the next start tries again
-	for _, name := range names {
-		if name != kept && strings.HasPrefix(name, tokenPrefix(h.Node)) {
-			_ = h.Store.Plain.Delete(ctx, LeasesFolder+"/"+name)
-		}
-	}
+	return nil, err == nil && (!unchecked || !waits), err
 }

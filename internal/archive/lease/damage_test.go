@@ -18,7 +18,7 @@ func TestAChangedLeaseDoesNotFenceItsHolder(t *testing.T) {
 		w.must(err)
 		for pos := range int64(len(content) - 10) { // later leases may be a few bytes shorter
 			w.memory.Damage(Name(1), pos)
-			if time.Sleep(renewInterval); !n.State().Held {
+			if time.Sleep(idleRenewInterval + heartbeatInterval); !n.State().Held {
 				w.Fatalf("the lease is lost after a change of byte %d of %s", pos, content)
 			}
 		}
@@ -128,7 +128,7 @@ func TestADamagedClaimIsRecoveredFromTheLeases(t *testing.T) {
 				}
 			}
 		}
-		if time.Sleep(renewInterval); n.State().Held {
+		if time.Sleep(idleRenewInterval + heartbeatInterval); n.State().Held {
 			w.Error("the node keeps its lease, so it never writes the claim again")
 		}
 	})

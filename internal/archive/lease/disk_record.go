@@ -28,7 +28,8 @@ type diskRecord struct {
 	Progress Progress  `json:"backup,omitzero"`
 	// Copy is the reason why the node is fenced. It stays until a promotion, because the store may
 	// lose the evidence.
-	Copy string `json:"copy,omitempty"`
+	Copy  string `json:"copy,omitempty"`
+	Holds Holds  `json:"holds,omitempty"`
 
 	// Joining is set in the new directory of a node that joins, until it has the lease.
 	Joining bool `json:"joining,omitempty"`
@@ -73,6 +74,9 @@ func (r *diskRecord) enter(c Claim) {
 	r.Versions, r.Renewed, r.Progress = nil, time.Time{}, Progress{}
 	if c.Promotion.ID != "" {
 		r.Copy = ""
+	}
+	if p := (Promote{ID: c.Promotion.ID}); p.ID != "" && !p.IsRecovery() {
+		r.Holds = nil
 	}
 }
 

@@ -14,18 +14,25 @@ import (
 )
 
 const (
-	// renewInterval is the longest time between two renewals, and validity the time after the start
-	// of one in which the node may begin a write.
-	renewInterval = 6 * time.Second
-	validity      = 9 * time.Second
-	// WatchTime is how long a starting node watches a lease whose holder may be alive.
-	WatchTime = 12 * time.Second
-	// shortPause is the time between two looks at a lease, and the delay of the renewal after a
-	// write. Some stores take one write a second to an object.
+	// renewInterval is the longest time between two renewals of a busy node, and heartbeatInterval
+	// that between two heartbeats of an idle one.
+	renewInterval, heartbeatInterval = 6 * time.Second, 42 * time.Second
+	// idleRenewInterval is the longest time between two renewals of an idle node.
+	idleRenewInterval = 5 * time.Minute
+	// validity is the time after the start of a check in which the node may begin a change.
+	validity = 9 * time.Second
+	// WatchTime is how long a starting node watches the lease of a busy holder that may be alive, and
+	// LongestWatch that of an idle one.
+	WatchTime    = 12 * time.Second
+	LongestWatch = WatchTime + heartbeatInterval - renewInterval
+	// shortPause is the time between two looks at a lease, the delay of the renewal after a write, and
+	// the least time between two renewals. Some stores take one write a second to an object.
 	shortPause = time.Second
+	// busyTime is how long a node counts as busy after it has changed the store.
+	busyTime = 15 * time.Second
 )
 
-// Config configures a Holder. All fields but Instance and Joining are required.
+// Config configures a Holder. All fields but Instance, Joining and Used are required.
 type Config struct {
 	Store  *store.Opened
 	FS     vfs.FS
@@ -35,16 +42,25 @@ type Config struct {
 	Holder, Instance string
 	// Joining says that the data directory is new, and its node joins a cluster.
 	Joining bool
-	Backup  bool // the node has the setting backup
-	Logger  *slog.Logger
+	// Used says that the data directory has worked with an archive, perhaps in a release without leases.
+	Used   bool
+	Backup bool // the node has the setting backup
+	Logger *slog.Logger
 }
 
 // State is a node's standing with its lease.
 type State struct {
 	// Checked says that the node has compared its disk with the store.
-	Checked bool    `json:"checked,omitempty"`
-	Held    bool    `json:"held,omitempty"`
-	Version Version `json:"version,omitzero"` // of the last renewal that the store has confirmed
+	Checked bool `json:"checked,omitempty"`
+	Held    bool `json:"held,omitempty"`
+	// Version is that of the head, which is all that release 0.4 reads. Sequence is that of the last
+	// renewal that the store has confirmed.
+	Version  Version `json:"version,omitzero"`
+	Sequence uint64  `json:"sequence,omitempty"`
+	// Idle says that the node has the lease, and has changed next to nothing in the store of late.
+	Idle bool `json:"idle,omitempty"`
+	// Holds are those that the disk knows. Some may have ended.
+	Holds Holds `json:"holds,omitempty"`
 	// Copy is the reason why the node is fenced; empty if it is not.
 	Copy string `json:"copy,omitempty"`
 	// CopyIn is the Claim.ID of the timeline for which the node's own disk is too old. It is 0
@@ -72,18 +88,28 @@ type Holder struct {
 	wake    chan struct{} // tells Keep that due has changed
 
 	// renewing serialises the I/O of renewals, and guards the fields up to mu.
-	renewing   sync.Mutex
-	disk       diskRecord
-	claim      Claim
-	seen       Version   // the lease of another process at the last look
-	seenAt     time.Time // when it first had that version
-	copiedPeer *int32    // a node of the cluster that was a copy when it last answered
+	renewing             sync.Mutex
+	disk                 diskRecord
+	claim                Claim
+	renewals, heartbeats store.Series
+	last                 Lease     // the last write that was attempted
+	taken                bool      // this process has won the token
+	hasHead              bool      // the store had this process's head at the last look
+	seen                 Lease     // of another process, at the last look
+	seenAt               time.Time // when it was first seen
+	copiedPeer           *int32    // a node of the cluster that was a copy when it last answered
 
 	mu       sync.Mutex // guards the fields below
 	state    State
 	progress Progress
-	renewed  time.Time // the start of the last renewal that has succeeded
-	due      time.Time // of the next renewal
+	checked  time.Time     // the start of the last check that has succeeded
+	written  time.Time     // the start of the last renewal or heartbeat that has succeeded
+	answered time.Time     // its end
+	pause    time.Duration // that it has announced
+	changes  [2]time.Time  // of the store, the latest first
+	due      time.Time     // of the next renewal or heartbeat
+	// changed says that something has happened since the last renewal, so a heartbeat is not enough.
+	changed bool
 }
 
 // New reads the disk record. It makes no request.
@@ -93,9 +119,13 @@ func New(c Config) (*Holder, error) {
 		disk.Joining = true
 		err = disk.write(c.FS, c.Record)
 	}
+	c.Used = c.Used || len(disk.Versions) > 0
+	process := fmt.Sprintf("%016x", rand.Uint64())
 	return &Holder{
-		Config: c, process: fmt.Sprintf("%016x", rand.Uint64()), wake: make(chan struct{}, 1),
-		disk: disk, progress: disk.Progress, state: State{Copy: disk.Copy, Timeline: disk.Timeline},
+		Config: c, process: process, wake: make(chan struct{}, 1), disk: disk, progress: disk.Progress,
+		state:      State{Copy: disk.Copy, Timeline: disk.Timeline, Holds: disk.Holds},
+		renewals:   store.Series{Store: c.Store.Plain, Base: seriesName(c.Node, renewalKind, process)},
+		heartbeats: store.Series{Store: c.Store.Plain, Base: seriesName(c.Node, heartbeatKind, process)},
 	}, err
 }
 
@@ -103,8 +133,14 @@ func New(c Config) (*Holder, error) {
 func (h *Holder) State() State {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.state
+	s := h.state
+	s.Idle = s.Held && h.quietFor() > busyTime
+	return s
 }
+
+// quietFor returns the time since the node was busy. A lone change does not count, because an idle
+// backup writes a round every few minutes. The caller holds mu.
+func (h *Holder) quietFor() time.Duration { return time.Since(h.changes[1]) }
 
 func (h *Holder) change(f func(*State)) {
 	h.mu.Lock()
@@ -119,7 +155,8 @@ func (h *Holder) Progress() Progress {
 	return h.progress
 }
 
-// Publish changes the progress. The next renewal stores it. With now set, that begins at once.
+// Publish changes the progress. The next renewal stores it. With now set, that begins within
+// a second.
 func (h *Holder) Publish(now bool, change func(*Progress)) {
 	h.mu.Lock()
 	change(&h.progress)
@@ -132,6 +169,7 @@ func (h *Holder) Publish(now bool, change func(*Progress)) {
 func (h *Holder) renewWithin(d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.changed = true
 	if at := time.Now().Add(d); at.Before(h.due) {
 		h.due = at
 		select {
@@ -148,10 +186,10 @@ func (h *Holder) Keep(ctx context.Context, report func(error)) {
 	defer timer.Stop()
 	for h.State().Held && ctx.Err() == nil {
 		h.mu.Lock()
-		wait := time.Until(h.due)
+		wait := max(time.Until(h.due), shortPause-time.Since(h.answered))
 		h.mu.Unlock()
 		if wait <= 0 {
-			if err := h.renewIf(ctx, func() bool { return true }, false); h.State().Held {
+			if err := h.whileHeld(ctx, h.keepAlive); h.State().Held {
 				report(err)
 			}
 			continue
@@ -168,13 +206,5 @@ func (h *Holder) Keep(ctx context.Context, report func(error)) {
 // Release marks the lease as that of a node that has stopped, so that its next start need not wait.
 func (h *Holder) Release(ctx context.Context) error {
 	defer h.change(func(s *State) { s.Held = false })
-	return h.renewIf(ctx, func() bool { return true }, true)
-}
-
-// isValid reports whether a write may begin. It asks the wall clock too, because the monotonic one
-// stands still while a machine is suspended.
-func (h *Holder) isValid() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.state.Held && max(time.Since(h.renewed), time.Since(h.renewed.Round(0))) < validity
+	return h.whileHeld(ctx, h.release)
 }

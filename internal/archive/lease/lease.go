@@ -2,19 +2,13 @@ package lease
 
 import (
 	"bytes"
-	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
-	"slices"
-	"strings"
 	"time"
-
-	"balsa/internal/archive/store"
 )
 
-// Lease is the content of a node's object. It is not encrypted, like the claim.
+// Lease is the content of each of a node's objects. It is not encrypted, like the claim.
 type Lease struct {
 	// Claim repeats the archive's claim, so that its loss can be mended.
 	Claim Claim `json:"claim"`
@@ -25,6 +19,26 @@ type Lease struct {
 	Instance string    `json:"instance,omitempty"` // see platform.Platform.Instance
 	Released bool      `json:"released,omitempty"` // the process has stopped cleanly
 	Backup   *Progress `json:"backup,omitempty"`   // nil without the setting backup
+	// Continued says that the process writes its renewals to other objects.
+	Continued bool `json:"continued,omitempty"`
+	// Count numbers the writes of a process. A heartbeat raises it, but keeps the Version.
+	Count uint64 `json:"count,omitempty"`
+	// Pause is the longest time until the next write, if that exceeds renewInterval.
+	Pause time.Duration `json:"pause_ns,omitempty"`
+}
+
+// watchTime returns how long a lease must stay unchanged before its holder counts as dead. l may
+// be nil.
+func (l *Lease) watchTime() time.Duration {
+	if l == nil {
+		return WatchTime
+	}
+	return min(WatchTime+max(l.Pause-renewInterval, 0), LongestWatch)
+}
+
+// isSameWrite reports whether two reads have found the same write.
+func (l *Lease) isSameWrite(other *Lease) bool {
+	return l.Version == other.Version && l.Count == other.Count && l.Renewed.Equal(other.Renewed)
 }
 
 // Version names one renewal of a lease.
@@ -33,39 +47,20 @@ type Version struct {
 	Sequence uint64 `json:"sequence"`
 }
 
-// maxBytes bounds a lease that is read.
-const maxBytes = 4 << 20
-
-func baseName(node int32) string { return fmt.Sprintf("node-%d.json", node) }
-
-// Name returns the name of a node's lease in the store.
-func Name(node int32) string { return LeasesFolder + "/" + baseName(node) }
-
-// tokenPrefix begins the base names of a node's tokens. A process creates one when it takes the
-// lease over.
-func tokenPrefix(node int32) string { return fmt.Sprintf("node-%d.after-", node) }
-
-// Read returns the lease of a node, or nil if it is missing or damaged.
-func Read(ctx context.Context, s *store.Opened, node int32) (*Lease, error) {
-	b, err := store.ReadAll(ctx, s.Plain, Name(node), maxBytes)
-	if err != nil && !store.IsLoss(err) {
-		return nil, err
-	}
+// parse returns nil for a damaged object.
+func parse(object []byte, node int32) *Lease {
 	l := new(Lease)
-	if valid := isIntact(b) && json.Unmarshal(b, l) == nil && l.Process != "" && l.Node == node; !valid {
-		l = nil
+	if !isIntact(object) || json.Unmarshal(object, l) != nil || l.Process == "" || l.Node != node {
+		return nil
 	}
-	return l, nil
+	return l
 }
 
-func (l *Lease) write(ctx context.Context, s *store.Opened) error {
+// encode returns the lease's object.
+func (l *Lease) encode() ([]byte, error) {
 	b, err := json.Marshal(l)
-	if err != nil {
-		return err
-	}
 	fields := bytes.TrimSuffix(b, []byte("}"))
-	b = append(fields, checksumOf(fields)...)
-	return s.Plain.Put(ctx, Name(l.Node), bytes.NewReader(b), int64(len(b)))
+	return append(fields, checksumOf(fields)...), err
 }
 
 // checksumField begins the last field of a lease. It covers the bytes before it. A lease with a
@@ -97,59 +92,3 @@ func Edit(object []byte, change func([]byte) []byte) []byte {
 	fields := bytes.TrimSuffix(bytes.TrimSpace(changed), []byte("}"))
 	return append(fields, checksumOf(fields)...)
 }
-
-// ReadAll returns the leases of all nodes. lost are the nodes whose lease is missing or damaged.
-func ReadAll(ctx context.Context, s *store.Opened) (leases []*Lease, lost []int32, err error) {
-	names, err := s.Plain.List(ctx, LeasesFolder)
-	if err != nil {
-		return nil, nil, err
-	}
-	var nodes []int32
-	for _, name := range names {
-		var node int32
-		if _, err := fmt.Sscanf(name, "node-%d.", &node); err == nil && !slices.Contains(nodes, node) &&
-			(name == baseName(node) || strings.HasPrefix(name, tokenPrefix(node))) {
-			nodes = append(nodes, node)
-		}
-	}
-	for _, node := range nodes {
-		switch l, err := Read(ctx, s, node); {
-		case err != nil:
-			return nil, nil, err
-		case l == nil:
-			lost = append(lost, node)
-		default:
-			leases = append(leases, l)
-		}
-	}
-	return leases, lost, nil
-}
-
-// ReadOrRecoverClaim is ReadClaim, but takes the claim from the leases if its object is missing or
-// damaged. It then returns lost. The archive must have had a claim before.
-func ReadOrRecoverClaim(ctx context.Context, s *store.Opened) (c Claim, lost bool, err error) {
-	c, claimErr := ReadClaim(ctx, s)
-	if !isClaimLost(claimErr) {
-		return c, false, claimErr
-	}
-	// A folder without its anchor answers no request. Here the leases prove that it is mounted.
-	s.Anchor("")
-	leases, _, err := ReadAll(ctx, s)
-	if err != nil || len(leases) == 0 {
-		s.Anchor(ClaimName)
-		return c, false, cmp.Or(err, claimErr)
-	}
-	c = latest(leases).Claim
-	return c, true, c.checkReadable(s)
-}
-
-// latest returns the lease that was renewed last. It has the cluster's present settings,
-// whereas the lease of a removed node stays as it was: it fences that node's images.
-func latest(leases []*Lease) *Lease {
-	return slices.MaxFunc(leases, func(a, b *Lease) int {
-		return cmp.Or(cmp.Compare(a.Claim.Timeline(), b.Claim.Timeline()), a.Renewed.Compare(b.Renewed))
-	})
-}
-
-// BackupIsOn reports whether the cluster of these leases has the setting backup.
-func BackupIsOn(leases []*Lease) bool { return len(leases) > 0 && latest(leases).Backup != nil }

@@ -33,6 +33,7 @@ type node struct {
 	opened  *store.Opened
 	cluster Cluster
 	joining bool
+	used    bool
 	boot    string
 	end     func() // of Keep
 }
@@ -73,7 +74,7 @@ func (w *world) newNode(name string) *node {
 	return n
 }
 
-// running returns a node that has had its lease for a while.
+// running returns a node that has had its lease for a while, and is idle.
 func (w *world) running() *node {
 	n := w.newNode("original")
 	w.must(n.start())
@@ -94,7 +95,7 @@ func (n *node) image(name string) *node {
 func (n *node) start() (err error) {
 	n.Holder, err = New(Config{
 		Store: n.opened, FS: n.fs, Record: recordPath, Node: 1, Holder: n.name, Instance: n.name + n.boot,
-		Joining: n.joining, Backup: true, Logger: slog.New(slog.DiscardHandler),
+		Joining: n.joining, Used: n.used, Backup: true, Logger: slog.New(slog.DiscardHandler),
 	})
 	n.w.must(err)
 	return n.acquire()
@@ -104,11 +105,15 @@ func (n *node) acquire() error {
 	if err := n.Acquire(n.w.Context(), n.w.claim, n.cluster); err != nil {
 		return err
 	}
+	n.keep()
+	return nil
+}
+
+func (n *node) keep() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var keeping sync.WaitGroup
 	keeping.Go(func() { n.Keep(ctx, func(error) {}) })
 	n.end = func() { cancel(); keeping.Wait() }
-	return nil
 }
 
 func (n *node) stop() {
@@ -155,7 +160,7 @@ func TestAnImageIsFencedInPlaceOfAnOriginalThatHasWrittenSince(t *testing.T) {
 		time.Sleep(shortPause + time.Millisecond)
 		original.end()
 		image.checkFenced("copy of the past")
-		time.Sleep(WatchTime)
+		time.Sleep(LongestWatch)
 		if err := image.acquire(); !errors.Is(err, ErrFenced) || image.State().Rival != "" {
 			w.Errorf("%v, rival %q", err, image.State().Rival)
 		}
@@ -183,7 +188,7 @@ func TestARestartWaitsOnlyIfAnotherProcessMayLive(t *testing.T) {
 			{func() { n.stop(); w.memory.Lose(Name(1)) }, true},
 		} {
 			n.Publish(true, func(p *Progress) { p.Last++ })
-			time.Sleep(time.Second)
+			time.Sleep(2 * shortPause)
 			want := n.Progress().Last
 			restart.end()
 			began := time.Now()
@@ -192,8 +197,8 @@ func TestARestartWaitsOnlyIfAnotherProcessMayLive(t *testing.T) {
 				w.Errorf("restart %d took %v, and has the progress %+v", want, took, n.Progress())
 			}
 		}
-		if names, _ := w.memory.List(w.Context(), LeasesFolder); len(names) != 2 {
-			w.Errorf("%q, want a lease and a token", names)
+		if names, _ := w.memory.List(w.Context(), LeasesFolder); len(names) != 3 {
+			w.Errorf("%q, want a head, a renewal and a token", names)
 		}
 	})
 }
@@ -261,13 +266,16 @@ func TestTheLeaseOutlastsFaults(t *testing.T) {
 			},
 			"the lease is lost":    func() { w.memory.Lose(Name(1)) },
 			"the lease is damaged": func() { w.memory.Damage(Name(1), 0) },
+			"the renewal is lost":  func() { w.memory.Lose(n.renewals.Name()) },
 			"the lease is old":     func() { w.memory.Set(Name(1), old) },
 			"the disk is full":     func() { w.must(n.fs.MkdirAll(recordPath + ".tmp")) },
 		} {
+			synctest.Wait()
 			fault()
 			time.Sleep(time.Minute)
 			w.memory.Intercept(nil)
 			err := n.put()
+			time.Sleep(2 * shortPause)
 			if l, _ := Read(w.Context(), n.opened, 1); err != nil || l == nil || time.Since(l.Renewed) > renewInterval {
 				w.Errorf("%s: %v, lease %+v", name, err, l)
 			}
@@ -299,7 +307,7 @@ func TestALostClaimIsInTheLeases(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.running()
 		w.memory.Lose(ClaimName)
-		time.Sleep(renewInterval)
+		time.Sleep(idleRenewInterval + heartbeatInterval)
 		if c, lost, err := ReadOrRecoverClaim(w.Context(), n.opened); c != w.claim || !lost ||
 			err != nil || n.State().Held {
 			w.Errorf("%+v, %v, %v; state %+v", c, lost, err, n.State())

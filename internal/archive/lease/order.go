@@ -15,6 +15,8 @@ import (
 const (
 	// PromoteConfig has a Promote.
 	PromoteConfig = "balsa.archive.promote"
+	// ConfirmConfig has a time in ms since 1970. The holds that last no longer are void.
+	ConfirmConfig = "balsa.archive.confirm"
 	// SnapshotConfig has a time in ms since 1970. All snapshots up to it are renewed.
 	SnapshotConfig = "balsa.backup.snapshot"
 )

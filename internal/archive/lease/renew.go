@@ -1,57 +1,134 @@
 package lease
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 )
 
-// renewIf renews a lease that is held, if that is still needed after the wait for other renewals.
-func (h *Holder) renewIf(ctx context.Context, needed func() bool, release bool) error {
+// whileHeld runs a step of the holder, after the wait for other steps. A failure brings the next
+// renewal forward.
+func (h *Holder) whileHeld(ctx context.Context, step func(context.Context) error) error {
 	if !h.State().Held {
 		return ErrNotHeld // without waiting for Acquire
 	}
 	h.renewing.Lock()
 	defer h.renewing.Unlock()
-	switch {
-	case !h.State().Held:
+	if !h.State().Held {
 		return ErrNotHeld
-	case !needed():
-		return nil
 	}
-	began := time.Now()
-	h.mu.Lock()
-	h.due = began.Add(renewInterval)
-	h.mu.Unlock()
-	err := h.checkStillHeld(ctx)
-	if err == nil {
-		err = h.write(ctx, began, release)
-	}
-	if err != nil {
+	if err := step(ctx); err != nil {
 		h.renewWithin(shortPause) // this also wakes Keep if the lease is lost
-		return fmt.Errorf("renew %s: %w", Name(h.Node), err)
+		return fmt.Errorf("renew the lease of node %d: %w", h.Node, err)
 	}
 	return nil
 }
 
-// checkStillHeld gives the lease up if the claim is lost or replaced, or if the lease has another
-// holder. Acquire then finds out why. A lease that is missing or older is written again: the store
-// has lost a write.
-func (h *Holder) checkStillHeld(ctx context.Context) error {
-	var c Claim
-	var claimErr error
-	var reading sync.WaitGroup
-	reading.Go(func() { c, claimErr = ReadClaim(ctx, h.Store) })
-	l, err := h.read(ctx)
-	reading.Wait()
-	lost := claimErr == nil && c != h.claim || isClaimLost(claimErr) || l != nil && !h.disk.knows(l.Version)
-	if lost {
-		h.change(func(s *State) { s.Held = false })
-		return ErrNotHeld
+// keepAlive writes a heartbeat if the node has been idle since its last renewal, and else a renewal.
+func (h *Holder) keepAlive(ctx context.Context) error {
+	h.mu.Lock()
+	idle := !h.changed && h.pause > renewInterval && age(h.checked) < idleRenewInterval
+	h.mu.Unlock()
+	if !idle {
+		return h.renew(ctx)
 	}
-	return cmp.Or(claimErr, err)
+	// A heartbeat needs no check: it has its own object, and readers ignore that of a former holder.
+	return h.write(ctx, h.schedule(false), h.last.Version, h.heartbeats.Put)
+}
+
+// renew checks the lease, and writes its next version.
+func (h *Holder) renew(ctx context.Context) error {
+	next := h.schedule(true)
+	if err := h.check(ctx); err != nil {
+		return err
+	}
+	if h.taken {
+		return h.writeRenewal(ctx, next)
+	}
+	l, err := h.read(ctx)
+	if err != nil {
+		return err
+	}
+	if err = h.take(ctx, l); errors.Is(err, errLostRace) {
+		return h.giveUp()
+	}
+	return err
+}
+
+// period is the time for which a write of the lease counts.
+type period struct {
+	from  time.Time
+	pause time.Duration
+}
+
+// schedule begins a write of the lease, and plans the next. The pauses grow while the node is idle.
+func (h *Holder) schedule(renewal bool) period {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	p := period{time.Now(), min(max(h.quietFor(), renewInterval), heartbeatInterval)}
+	if renewal || !h.changed {
+		h.due, h.changed = p.from.Add(p.pause), false
+	}
+	return p
+}
+
+func (h *Holder) giveUp() error {
+	h.change(func(s *State) { s.Held = false })
+	return ErrNotHeld
+}
+
+// check gives the lease up if the claim is lost or replaced, or if the lease has a version that the
+// disk does not know. Acquire then finds out why. A missing or older object is written again: the
+// store has lost a write.
+func (h *Holder) check(ctx context.Context) error {
+	began := time.Now()
+	h.mu.Lock()
+	recent := age(h.checked) < shortPause // as in the renewal after a lone write
+	h.mu.Unlock()
+	c := h.claim
+	var head *Lease
+	var claimErr, headErr error
+	var reading sync.WaitGroup
+	if !recent {
+		reading.Go(func() { c, claimErr = ReadClaim(ctx, h.Store) })
+		reading.Go(func() { head, headErr = readObject(ctx, h.Store, Name(h.Node), h.Node) })
+	}
+	own, err := h.readOwn(ctx)
+	reading.Wait()
+	if claimErr == nil && c != h.claim || isClaimLost(claimErr) || h.isForeign(head) || h.isForeign(own) {
+		return h.giveUp()
+	}
+	if err := cmp.Or(claimErr, headErr, err); err != nil || recent {
+		return err
+	}
+	if h.hasHead = head != nil && head.Process == h.process && head.Claim == h.claim; !h.hasHead {
+		h.renewWithin(shortPause)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.checked = began
+	return nil
+}
+
+// readOwn returns the last renewal of this process, or nil. The store has a later one than the
+// process knows if a virtual machine was taken back to a snapshot of its memory.
+func (h *Holder) readOwn(ctx context.Context) (*Lease, error) {
+	if name := h.renewals.Name(); name != "" {
+		if l, err := readObject(ctx, h.Store, name, h.Node); l != nil || err != nil {
+			return l, err
+		}
+	}
+	return h.read(ctx)
+}
+
+// isForeign reports whether a lease of the present timeline was written without this disk. l may
+// be nil.
+func (h *Holder) isForeign(l *Lease) bool {
+	return l != nil && h.disk.isIn(l.Claim) && !h.disk.knows(l.Version)
 }
 
 // read returns the node's lease in the present timeline, or nil.
@@ -76,28 +153,93 @@ func (h *Holder) advance() (Version, error) {
 	return version, nil
 }
 
-// write writes the lease. It is valid from began on: the store was read after that time.
-func (h *Holder) write(ctx context.Context, began time.Time, release bool) error {
+// nextVersion is advance for a node that may have the lease already.
+func (h *Holder) nextVersion() (Version, error) {
 	version, err := h.advance()
-	if held := h.State(); err != nil && held.Held {
+	if err != nil && h.taken {
 		// Uploads are the remedy for a full disk, so they go on under the last version.
-		version, err = held.Version, nil
+		return h.last.Version, nil
 	}
+	return version, err
+}
+
+// writeRenewal writes the next version, and then the head if the store lacks it.
+func (h *Holder) writeRenewal(ctx context.Context, p period) error {
+	version, err := h.nextVersion()
 	if err != nil {
 		return err
 	}
-	l := Lease{
-		Claim: h.claim, Node: h.Node, Version: version, Renewed: time.Now().UTC(),
-		Holder: h.Holder, Instance: h.Instance, Released: release,
+	return h.write(ctx, p, version, func(ctx context.Context, object []byte) error {
+		err := h.renewals.Put(ctx, object)
+		if err == nil && !h.hasHead {
+			err = h.putHead(ctx, object)
+		}
+		return err
+	})
+}
+
+func (h *Holder) putHead(ctx context.Context, object []byte) error {
+	if err := h.Store.Plain.Put(ctx, Name(h.Node), bytes.NewReader(object), int64(len(object))); err != nil {
+		return err
+	}
+	h.hasHead = true
+	h.change(func(s *State) { s.Version = h.last.Version })
+	return nil
+}
+
+// describe makes h.last the present state of the lease.
+func (h *Holder) describe(version Version) *Lease {
+	h.last = Lease{
+		Claim: h.claim, Node: h.Node, Version: version, Renewed: time.Now().UTC(), Count: h.last.Count + 1,
+		Holder: h.Holder, Instance: h.Instance,
 	}
 	if h.Backup {
-		l.Backup = new(h.Progress())
+		h.last.Backup = new(h.Progress())
 	}
-	if err := l.write(ctx, h.Store); err != nil {
-		return err
+	return &h.last
+}
+
+// write stores a renewal or a heartbeat.
+func (h *Holder) write(ctx context.Context, p period, version Version, put func(context.Context, []byte) error) error {
+	l := h.describe(version)
+	if l.Continued = true; p.pause > renewInterval {
+		l.Pause = p.pause
+	}
+	object, err := l.encode()
+	if err == nil {
+		err = put(ctx, object)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.renewed, h.state.Version, h.state.Held = began, version, true
-	return nil
+	if err == nil {
+		h.written, h.answered, h.pause, h.state.Sequence = p.from, time.Now(), p.pause, version.Sequence
+	} else {
+		h.pause = min(h.pause, p.pause) // the write may have landed
+	}
+	return err
 }
+
+// release writes the whole lease to its head, and deletes the series.
+func (h *Holder) release(ctx context.Context) error {
+	if err := h.check(ctx); err != nil || !h.taken {
+		return err
+	}
+	version, err := h.nextVersion()
+	if err != nil {
+		return err
+	}
+	l := h.describe(version)
+	l.Released = true
+	object, err := l.encode()
+	if err == nil {
+		err = h.putHead(ctx, object)
+	}
+	if err == nil {
+		h.deleteObjects(ctx, nil, renewalKind+h.process, heartbeatKind+h.process)
+	}
+	return err
+}
+
+// age returns the time since t. It asks the wall clock too, because the monotonic one stands still
+// while a machine is suspended.
+func age(t time.Time) time.Duration { return max(time.Since(t), time.Since(t.Round(0))) }

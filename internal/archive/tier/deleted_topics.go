@@ -74,11 +74,11 @@ func (t *Tier) SweepTopics(ctx context.Context, exists func(topic [16]byte) bool
 	return next, nil
 }
 
-// sweepTopic returns when the folder is due, if it has a marker and stays.
+// sweepTopic returns when the folder is due, if it has a marker and waits for its grace time.
 func (t *Tier) sweepTopic(ctx context.Context, folder string, grace func() (time.Duration, error)) (time.Time, error) {
 	names, err := t.Store.List(ctx, folder)
 	since, marked := deletedAt(names, t.Timeline)
-	if err != nil || !marked {
+	if err != nil || !marked || t.isHeld(since) {
 		return time.Time{}, err
 	}
 	wait, err := grace()

@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/archive/archivetest"
 	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store/storetest"
 	"balsa/internal/timers"
 )
@@ -21,6 +22,7 @@ type fixture struct {
 	tier    *Tier
 	term    *term
 	keep    time.Duration
+	holds   lease.Holds
 	suspect int64 // the last argument of Suspect
 	later   int64 // a timestamp behind those of all transaction markers
 }
@@ -34,6 +36,8 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 	f.tier = New(Config{
 		Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler),
 		Keep:     func(context.Context) (time.Duration, error) { return f.keep, nil },
+		Holds:    func() lease.Holds { return f.holds },
+		Idle:     func() bool { return false },
 		Timeline: 1, Suspect: func(upTo int64) { f.suspect = upTo },
 	})
 	return f

@@ -52,3 +52,7 @@ func (t *Tier) deletable(since int64, grace time.Duration) time.Time {
 	}
 	return t.KeepUntil
 }
+
+// isHeld reports whether a hold keeps an object that has not been needed since a time, in ms since
+// 1970. An operator may end a hold at any moment.
+func (t *Tier) isHeld(since int64) bool { return t.Holds().Keep(time.UnixMilli(since)) }

@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/archive/archivetest"
 	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/store/storetest"
 )
 
@@ -99,25 +100,39 @@ func TestNothingIsDeletedThatAnAbandonedTimelineNeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.tier.Timeline, f.tier.KeepUntil = 2, time.Now().Add(time.Hour)
-		f.grow(3)
-		released, topic := f.path(0), catalog.FolderOf([16]byte{9}, 0).Path(catalog.Object{})
-		orphan := f.current().Folder().Path(catalog.Object{})
-		f.put(topic)
-		f.put(orphan)
-		_, err := f.Partition().DeleteRecords(t.Context(), f.catalog().Segments[0].Next)
-		_, marking := MarkTopics(t.Context(), f.Store, 2, func(id [16]byte) bool { return id[0] == 9 })
-		f.Must(errors.Join(err, marking))
-		clean := func() {
-			_, err := f.tier.SweepTopics(t.Context(), func(id [16]byte) bool { return id[0] != 9 })
-			f.Must(errors.Join(err, f.sweep(), f.sweep()))
-		}
-		if clean(); !f.has(released) || !f.has(topic) || !f.has(orphan) {
-			t.Errorf("the store has %q", f.Store.Names())
-		}
-		time.Sleep(time.Hour)
-		clean()
-		f.checkStore()
+		f.checkKeptUntil(func() { time.Sleep(time.Hour) })
 	})
+}
+
+func TestNothingIsDeletedDuringAHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.holds = lease.Holds{{Until: time.Now().Add(lease.HoldTime).UnixMilli()}}
+		f.checkKeptUntil(func() { f.holds = nil })
+	})
+}
+
+// checkKeptUntil expects that a released segment, an orphan and a deleted topic stay until an event.
+func (f *fixture) checkKeptUntil(event func()) {
+	ctx := f.T.Context()
+	f.grow(3)
+	released, topic := f.path(0), catalog.FolderOf([16]byte{9}, 0).Path(catalog.Object{})
+	orphan := f.current().Folder().Path(catalog.Object{})
+	f.put(topic)
+	f.put(orphan)
+	_, err := f.Partition().DeleteRecords(ctx, f.catalog().Segments[0].Next)
+	_, marking := MarkTopics(ctx, f.Store, f.tier.Timeline, func(id [16]byte) bool { return id[0] == 9 })
+	f.Must(errors.Join(err, marking))
+	clean := func() {
+		_, err := f.tier.SweepTopics(ctx, func(id [16]byte) bool { return id[0] != 9 })
+		f.Must(errors.Join(err, f.sweep(), f.sweep()))
+	}
+	if clean(); !f.has(released) || !f.has(topic) || !f.has(orphan) {
+		f.T.Errorf("the store has %q", f.Store.Names())
+	}
+	event()
+	clean()
+	f.checkStore()
 }
 
 func TestTheBackupLearnsOfALostSegmentThatHasLeftTheLog(t *testing.T) {

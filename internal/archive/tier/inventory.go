@@ -1,8 +1,12 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,13 +21,13 @@ import (
 
 // The inventory lets a reader tell from the objects alone that a segment is missing.
 //
-// Each node keeps one object in the store: the topics that exist, and the archived range of each
+// Each node keeps a store.Series: the topics that exist, and the archived range of each
 // partition that it leads or has led. The object follows the catalogs within a few seconds. The
 // nodes never act on it, so a wrong or lost inventory harms no record.
 
 const inventoryPrefix = "inventory-"
 
-// inventoryName returns the name of a node's inventory in the store.
+// inventoryName returns the first name of a node's inventory in the store.
 func inventoryName(node raft.NodeID) string {
 	return fmt.Sprintf("%s/%s%d", catalog.Root, inventoryPrefix, node)
 }
@@ -31,8 +35,10 @@ func inventoryName(node raft.NodeID) string {
 // ParseInventoryName returns the node of an inventory, by its base name.
 func ParseInventoryName(base string) (node raft.NodeID, ok bool) {
 	id, ok := strings.CutPrefix(base, inventoryPrefix)
+	id, _, _ = strings.Cut(id, ".")
 	n, err := strconv.ParseInt(id, 10, 32)
-	return raft.NodeID(n), ok && err == nil
+	_, inSeries := store.SeriesNumber(inventoryPrefix+id, base)
+	return raft.NodeID(n), ok && err == nil && inSeries
 }
 
 // inventory is the content of the object.
@@ -97,17 +103,47 @@ func (v *inventory) Fields(f *wire.Fields) {
 	})
 }
 
-// readInventory returns the inventory of a node. Errors include store.ErrNotFound and
-// store.ErrDamaged.
-func readInventory(ctx context.Context, s store.Store, node raft.NodeID) (*inventory, error) {
-	body, _, err := s.Get(ctx, inventoryName(node), 0, store.ToEnd)
+// isAfter reports whether an inventory has a later timeline, or later metadata.
+func (v *inventory) isAfter(other *inventory) bool {
+	return cmp.Or(cmp.Compare(v.timeline, other.timeline), cmp.Compare(v.version, other.version)) > 0
+}
+
+// readInventory returns the inventory of a node. names is a listing of catalog.Root. Errors include
+// store.ErrNotFound and store.ErrDamaged.
+//
+// Of several names the last counts, unless another has later metadata: release 0.4 writes only the
+// first.
+func readInventory(ctx context.Context, s store.Store, node raft.NodeID, names []string) (*inventory, error) {
+	numbered := map[int]string{}
+	for _, name := range names {
+		if number, ok := store.SeriesNumber(path.Base(inventoryName(node)), name); ok {
+			numbered[number] = catalog.Root + "/" + name
+		}
+	}
+	if len(numbered) == 0 { // a listing may lag
+		numbered[0] = inventoryName(node)
+	}
+	var latest *inventory
+	for _, number := range slices.Backward(slices.Sorted(maps.Keys(numbered))) {
+		switch v, err := readInventoryObject(ctx, s, numbered[number]); {
+		case err != nil && (latest == nil || !store.IsLoss(err)):
+			return nil, err
+		case err == nil && (latest == nil || v.isAfter(latest)):
+			latest = v
+		}
+	}
+	return latest, nil
+}
+
+func readInventoryObject(ctx context.Context, s store.Store, name string) (*inventory, error) {
+	body, _, err := s.Get(ctx, name, 0, store.ToEnd)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = body.Close() }()
 	v := new(inventory)
 	if _, _, err := object.ReadTable(body, v); err != nil {
-		return nil, fmt.Errorf("read %s: %w", inventoryName(node), err)
+		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
 	return v, nil
 }

@@ -38,15 +38,14 @@ func joinInventories(ctx context.Context, s store.Store, writers []raft.NodeID) 
 	}
 	all, lost := map[raft.NodeID]*inventory{}, map[raft.NodeID]error{}
 	for _, node := range nodes {
-		one, err := readInventory(ctx, s, node)
+		one, err := readInventory(ctx, s, node, names)
 		switch {
 		case store.IsLoss(err):
 			lost[node] = err
 			continue
 		case err != nil:
 			return nil, err
-		case v.newest == nil || one.timeline > v.newest.timeline ||
-			one.timeline == v.newest.timeline && one.version > v.newest.version:
+		case v.newest == nil || one.isAfter(v.newest):
 			v.newest = one
 		}
 		all[node] = one

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -224,6 +225,38 @@ func TestWriterRestsAndMends(t *testing.T) {
 			t.Errorf("%d writes", puts.Load())
 		}
 	})
+}
+
+func TestInventoryOutlastsALimitOfVersions(t *testing.T) {
+	f := newInventoryFixture(t)
+	versions := map[string]int{}
+	f.store.Intercept(func(op storetest.Op, name string) (fault storetest.Fault) {
+		if op == storetest.Put {
+			if versions[name]++; versions[name] > 2 {
+				fault.Before = errors.New("too many versions")
+			}
+		}
+		return fault
+	})
+	first := f.path(0)
+	for range 7 { // each is a restart
+		f.writer(1, 1).Finish(t.Context())
+	}
+	f.view.LogStart = 1
+	f.writer(1, 1).Finish(t.Context())
+	f.remove(first)
+	f.expect("", 1)
+	if names, _ := f.store.List(t.Context(), catalog.Root); len(names) != 2 {
+		t.Errorf("%q, want a topic and an inventory", names)
+	}
+
+	// After a downgrade, release 0.4 writes the first name again.
+	f.view.LogStart, f.image.Version = 2, f.image.Version+1
+	released := f.writer(1, 1)
+	released.poll()
+	f.store.Set(inventoryName(1), object.AppendTable(nil, released.content()))
+	f.remove(f.path(1))
+	f.expect("", 1)
 }
 
 func example() *inventory {

@@ -37,7 +37,7 @@ const (
 	inventoryWriteInterval = 5 * time.Second
 	// inventoryCheckInterval is how often an inventory that has not changed is compared with the
 	// store's.
-	inventoryCheckInterval = time.Minute
+	inventoryCheckInterval = 10 * time.Minute
 	// inventorySubject names the inventory on the health board.
 	inventorySubject = "inventory"
 )
@@ -45,6 +45,7 @@ const (
 // InventoryWriter keeps the inventory of one node. One goroutine calls Run, and then Finish.
 type InventoryWriter struct {
 	InventoryConfig
+	series store.Series
 	// known includes the partitions that the node no longer leads, because their next leader may
 	// die before it writes.
 	known   map[raft.GroupID]cachedRange
@@ -64,7 +65,10 @@ type cachedRange struct {
 
 // NewInventoryWriter returns an InventoryWriter. It makes no request.
 func NewInventoryWriter(c InventoryConfig) *InventoryWriter {
-	return &InventoryWriter{InventoryConfig: c, known: map[raft.GroupID]cachedRange{}}
+	return &InventoryWriter{
+		InventoryConfig: c, known: map[raft.GroupID]cachedRange{},
+		series: store.Series{Store: c.Store, Base: inventoryName(c.Node)},
+	}
 }
 
 // Run works until ctx ends.
@@ -111,33 +115,46 @@ func (w *InventoryWriter) poll() {
 
 // write stores the inventory if it has changed, or if the store has another one.
 func (w *InventoryWriter) write(ctx context.Context) error {
-	if !w.loaded || !w.changed {
-		stored, err := readInventory(ctx, w.Store, w.Node)
-		switch {
-		case err != nil && !store.IsLoss(err):
+	if !w.loaded {
+		if err := w.load(ctx); err != nil {
 			return err
-		case err == nil && !w.loaded:
-			w.adopt(stored)
-		case err == nil && bytes.Equal(object.AppendTable(nil, stored), w.written):
-			return nil
 		}
-		w.loaded, w.changed = true, true
+	} else if !w.changed {
+		stored, err := readInventoryObject(ctx, w.Store, w.series.Name())
+		if err != nil && !store.IsLoss(err) || err == nil && bytes.Equal(object.AppendTable(nil, stored), w.written) {
+			return err
+		}
 	}
+	w.changed = true
 	content := object.AppendTable(nil, w.content())
-	if err := w.Store.Put(ctx, inventoryName(w.Node), bytes.NewReader(content), int64(len(content))); err != nil {
+	if err := w.series.Put(ctx, content); err != nil {
 		return err
 	}
 	w.written, w.changed = content, false
 	return nil
 }
 
-// adopt keeps the ranges of the node's last run until the partitions have leaders again.
-func (w *InventoryWriter) adopt(stored *inventory) {
+// load continues the inventory of the node's last run. It keeps those ranges until the partitions
+// have leaders again.
+func (w *InventoryWriter) load(ctx context.Context) error {
+	names, err := w.Store.List(ctx, catalog.Root)
+	if err != nil {
+		return err
+	}
+	w.series.Resume(names)
+	stored, err := readInventory(ctx, w.Store, w.Node, names)
+	if store.IsLoss(err) {
+		stored = new(inventory)
+	} else if err != nil {
+		return err
+	}
 	for _, a := range stored.ranges {
 		if _, led := w.known[a.id]; !led && int(stored.timeline) == w.Timeline {
 			w.known[a.id] = cachedRange{archivedRange: a}
 		}
 	}
+	w.loaded = true
+	return nil
 }
 
 func (w *InventoryWriter) content() *inventory {

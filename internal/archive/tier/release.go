@@ -49,7 +49,8 @@ const maxDeleted = 256
 // them any more.
 func (t *Tier) deleteReleased(p *term, v *replica.View) *step {
 	released := v.Catalog.Released
-	if len(released) == 0 || time.Since(time.UnixMilli(released[0].Time)) < v.DeleteDelay || time.Now().Before(p.deleteAt) {
+	if len(released) == 0 || time.Since(time.UnixMilli(released[0].Time)) < v.DeleteDelay ||
+		time.Now().Before(p.deleteAt) || t.isHeld(released[0].Time) {
 		return nil
 	}
 	return &step{health.Delete, func(ctx context.Context) error {
@@ -59,8 +60,9 @@ func (t *Tier) deleteReleased(p *term, v *replica.View) *step {
 			return err
 		}
 		due := func(r catalog.Released) time.Time { return t.deletable(r.Time, max(keep, v.DeleteDelay)) }
+		isDue := func(r catalog.Released) bool { return !time.Now().Before(due(r)) && !t.isHeld(r.Time) }
 		n := 0
-		for ; n < min(len(released), maxDeleted) && !time.Now().Before(due(released[n])); n++ {
+		for ; n < min(len(released), maxDeleted) && isDue(released[n]); n++ {
 			if err := t.Store.Delete(ctx, p.Folder().Path(released[n].Object)); err != nil {
 				return err
 			}

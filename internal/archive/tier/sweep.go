@@ -15,9 +15,9 @@ import (
 
 const (
 	// pagePause paces the sweeps: a node lists one page in that time, for all its partitions
-	// together.
-	pagePause = 10 * time.Second
-	pageNames = 1000
+	// together. An idle node takes idlePagePause.
+	pagePause, idlePagePause = 10 * time.Second, 4 * time.Minute
+	pageNames                = 1000
 	// Each partition is swept at least once in longestSweepInterval.
 	longestSweepInterval = 24 * time.Hour
 	// retryPause is the time after a failed sweep, upload or deletion until the next sweep or
@@ -32,7 +32,11 @@ func listingPages(v replica.View) int64 {
 }
 
 func (t *Tier) sweepInterval() time.Duration {
-	return min(time.Duration(max(t.pages.Load(), 1))*pagePause, longestSweepInterval)
+	pause := pagePause
+	if t.Idle() {
+		pause = idlePagePause
+	}
+	return min(time.Duration(max(t.pages.Load(), 1))*pause, longestSweepInterval)
 }
 
 // sweep compares the partition's folder with its catalog. It finds orphans, and segments that the

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"balsa/internal/archive/health"
+	"balsa/internal/archive/lease"
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
 	"balsa/internal/timers"
@@ -46,6 +47,10 @@ type Config struct {
 	// may need it.
 	Timeline  int
 	KeepUntil time.Time
+	// Holds returns the running holds, which delay deletions too.
+	Holds func() lease.Holds
+	// Idle reports whether the node is idle. It then looks for lost segments less often.
+	Idle func() bool
 	// Suspect tells the backup that its snapshots up to a time may refer to a lost segment. The time
 	// is in ms since 1970.
 	Suspect func(upTo int64)

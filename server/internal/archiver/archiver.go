@@ -77,6 +77,7 @@ type Archiver struct {
 	running   atomic.Pointer[workers]   // nil without the lease
 	acquiring atomic.Pointer[time.Time] // the start of the present attempt to take the lease
 	proof     atomic.Pointer[proof]
+	idle      atomic.Bool // all nodes were idle when they last answered
 }
 
 // OpenStore returns the store at a location, with the endpoint and the key of the settings. It

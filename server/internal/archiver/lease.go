@@ -31,6 +31,10 @@ func (a *Archiver) openLease() (err error) {
 		Node: a.Settings.NodeID, Holder: host + ":" + absolute,
 		Joining: a.Joining, Backup: a.Settings.Backup, Logger: a.Logger,
 	}
+	proven, _ := a.provenFile()
+	if c.Used, err = a.Platform.FS.Exists(proven); err != nil {
+		return err
+	}
 	if a.Platform.Instance != nil {
 		c.Instance = a.Platform.Instance(dir)
 	}
@@ -121,9 +125,13 @@ func (a *Archiver) acquire(ctx context.Context, c Cluster, claimed lease.Claim, 
 	}
 	a.acquiring.Store(new(time.Now()))
 	defer a.acquiring.Store(nil)
+	retention, err := backup.ReadRetention(ctx, a.store)
+	if err != nil && !store.IsLoss(err) {
+		return claimed, err
+	}
 	err = a.lease.Acquire(ctx, claimed, lease.Cluster{
-		Promotion: ordered.ID,
-		Peers:     func(ctx context.Context) map[int32]lease.State { return a.peerLeases(ctx, c) },
+		Promotion: ordered.ID, Retention: time.Duration(retention),
+		Peers: func(ctx context.Context) map[int32]lease.State { return a.peerLeases(ctx, c) },
 		Ahead: func(ctx context.Context, renewed time.Time) (string, error) {
 			return a.ahead(ctx, c, claimed, renewed)
 		},

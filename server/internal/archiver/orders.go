@@ -17,6 +17,16 @@ func (a *Archiver) promotion() lease.Promote {
 	return p
 }
 
+// holds returns the holds that have neither ended, nor been made void by an operator.
+func (a *Archiver) holds() lease.Holds {
+	running := a.lease.State().Holds.After(time.Now().UnixMilli())
+	if len(running) == 0 {
+		return nil
+	}
+	confirmed, _ := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), lease.ConfirmConfig), 10, 64)
+	return running.After(confirmed)
+}
+
 // awaitRecovery returns when a recovery from a lost majority has ended the timeline of a claim, or when ctx
 // ends. The revived groups will write other entries at indexes that the timeline has.
 func (a *Archiver) awaitRecovery(ctx context.Context, claimed lease.Claim) {

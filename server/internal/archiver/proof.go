@@ -25,7 +25,7 @@ type proof struct {
 const (
 	// askInterval is how often a node asks the others for their state.
 	askInterval = backup.Period / 3
-	// storeInterval is how often it looks whether they write to the same place.
+	// storeInterval is how often it looks whether a busy node writes to the same place.
 	storeInterval = time.Minute
 )
 
@@ -47,14 +47,17 @@ func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 			return
 		}
 		var reports []*backup.Report
+		idle := a.lease.State().Idle
 		for node, s := range a.askPeers(ctx, c) {
 			if !s.lease.Held {
 				continue
 			}
-			if checks[node] = a.checkStore(ctx, node, s.lease.Version, checks[node]); checks[node].same {
+			idle = idle && s.lease.Idle
+			if checks[node] = a.checkStore(ctx, node, &s.lease, checks[node]); checks[node].same {
 				reports = append(reports, &s.backup)
 			}
 		}
+		a.idle.Store(idle)
 		if w.backup != nil {
 			a.confirm(w, reports)
 		}
@@ -63,12 +66,12 @@ func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 
 // checkStore compares a node's word with its lease in this node's store. The claim cannot tell an
 // archive from a copy of it.
-func (a *Archiver) checkStore(ctx context.Context, node raft.NodeID, version lease.Version, last storeCheck) storeCheck {
-	interval := storeInterval
-	if !last.same {
+func (a *Archiver) checkStore(ctx context.Context, node raft.NodeID, told *lease.State, last storeCheck) storeCheck {
+	version, interval := told.Version, storeInterval
+	if version.Sequence = max(version.Sequence, told.Sequence); !last.same {
 		interval = longestPause
 	}
-	if last.process == version.Process && time.Since(last.checked) < interval {
+	if last.process == version.Process && (time.Since(last.checked) < interval || last.same && told.Idle) {
 		return last
 	}
 	l, err := lease.Read(ctx, a.store, int32(node))

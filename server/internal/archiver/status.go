@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -15,9 +16,12 @@ import (
 type Status struct {
 	Location string // empty: the node has no archive
 	Lease    lease.State
-	Problems []health.Problem
-	Notices  []string
-	Requests store.Counts
+	// HeldUntil is the end of the last running hold; zero if there is none. MovedFrom is that of a hold.
+	HeldUntil time.Time
+	MovedFrom string
+	Problems  []health.Problem
+	Notices   []string
+	Requests  store.Counts
 	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the
 	// partitions that this node leads.
 	Segments, Bytes, PendingBytes int64
@@ -44,6 +48,9 @@ func (a *Archiver) Status() Status {
 	s := Status{
 		Location: a.store.Location, Lease: a.lease.State(), Problems: a.health.Problems(), Requests: a.store.Counts(),
 		Notices: a.store.Notices(), CacheBytes: a.cache.Size(), Backup: a.Settings.Backup,
+	}
+	for _, hold := range a.holds() {
+		s.HeldUntil, s.MovedFrom = time.UnixMilli(hold.Until), cmp.Or(s.MovedFrom, hold.MovedFrom)
 	}
 	if a.Notice != "" {
 		s.Notices = append(s.Notices, a.Notice)

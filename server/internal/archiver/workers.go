@@ -28,6 +28,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	w.tier = tier.New(tier.Config{
 		Store: a.leased, Leaders: a.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger,
 		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay,
+		Holds: a.holds, Idle: func() bool { return a.lease.State().Idle },
 		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})
@@ -40,7 +41,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 		w.backup = backup.NewWriter(backup.Config{
 			Store: a.leased, Archive: claimed.ID(), Timeline: backup.TimelineOf(claimed), Node: raft.NodeID(s.NodeID),
 			Retention: backup.Retention(s.BackupRetention), Lease: a.lease, Leaders: a.Leaders, PlanCut: c.Host.PlanCut,
-			LacksSegments: w.tier.LacksSegments, Health: a.health, Logger: a.Logger,
+			LacksSegments: w.tier.LacksSegments, Idle: a.idle.Load, Health: a.health, Logger: a.Logger,
 			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool {
 				return a.Resolver.TopicConfig(image, t).Tiered
 			},
@@ -73,11 +74,11 @@ func (a *Archiver) work(ctx context.Context, w *workers) {
 	wg.Wait()
 }
 
-// keep implements tier.Config.Keep. The longer one of this node's retention and the backup's
-// counts.
+// keep implements tier.Config.Keep. The longest retention counts: this node's, the backup's, or one
+// that a hold has inherited.
 func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
 	retention, err := backup.ReadRetention(ctx, a.store)
-	if a.Settings.Backup {
+	if retention = max(retention, backup.Retention(a.holds().Retention())); a.Settings.Backup {
 		retention = max(retention, backup.Retention(a.Settings.BackupRetention))
 	}
 	return retention.Keep(), err

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
@@ -23,12 +24,15 @@ type promoteCmd struct {
 func (c *promoteCmd) Help() string {
 	return `A cluster that was started from old disk images only reads its archive. After this command it writes again,
 in a new timeline. The abandoned history stays for backup-retention:
-` + "`balsa backup list`" + ` shows its times, and --at restores them. See docs/archive.md#copies-of-a-node.`
+` + "`balsa backup list`" + ` shows its times, and --at restores them.
+
+A cluster that was moved or rebooted may be a copy too, so it deletes nothing from the archive for three days.
+This command confirms that it is the original, and ends that wait. See docs/archive.md#copies-of-a-node.`
 }
 
-// promoteWait bounds each wait for the nodes. They need lease.WatchTime to see that nobody renews
-// a lease.
-const promoteWait = 2 * lease.WatchTime
+// promoteWait bounds each wait for the nodes. They need up to lease.LongestWatch to see that nobody
+// renews a lease.
+const promoteWait = lease.LongestWatch + lease.WatchTime
 
 // Run orders the promotion, and waits until all nodes write.
 func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
@@ -40,6 +44,9 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	a, err := c.awaitLeases(ctx, std, r)
 	if err != nil {
 		return err
+	}
+	if !a.Fenced && !a.HeldUntil.IsZero() {
+		return c.confirmOriginal(ctx, std, r, a)
 	}
 	if !a.Fenced {
 		fmt.Fprintf(std.Out, "nothing to promote: this cluster writes to %s, in timeline %d\n", a.Location, a.Timeline)
@@ -71,6 +78,29 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if a.Backup {
 		fmt.Fprintln(std.Out, "the abandoned history stays for backup-retention; `balsa backup list` shows its times")
 	}
+	return nil
+}
+
+// confirmOriginal ends the holds of a cluster that may be a copy.
+func (c *promoteCmd) confirmOriginal(ctx context.Context, std *cli.Streams, r *running, a *operator.Archive) error {
+	if std.Typed && !c.Yes {
+		question := fmt.Sprintf("this cluster is no test copy, and may delete from %s?", a.Location)
+		if err := cli.Confirm(ctx, std, question); err != nil {
+			return err
+		}
+	}
+	if err := r.order(ctx, lease.ConfirmConfig, strconv.FormatInt(a.HeldUntil.UnixMilli(), 10)); err != nil {
+		return err
+	}
+	a, ok, err := r.await(ctx, promoteWait, func(a *operator.Archive) bool { return a.HeldUntil.IsZero() })
+	if err != nil {
+		return err
+	}
+	if !ok {
+		return cli.Failf("run the command again", "a node still waits with its deletions%s", firstProblem(a))
+	}
+	fmt.Fprintf(std.Out, "confirmed: this cluster writes to %s and deletes there, in timeline %d\n",
+		a.Location, a.Timeline)
 	return nil
 }
 

@@ -251,7 +251,7 @@ func headers(rest []byte) iter.Seq[batch.Header] {
 // awaitOrder waits until the archive and the disks of a healed cluster have nothing in excess, and
 // reports whether they get there.
 func (a *archive) awaitOrder(ctx context.Context) bool {
-	return a.Afterwards(ctx, check.Leak, func(*work.Client) error {
+	return a.Afterwards(ctx, check.Leak, func(c *work.Client) error {
 		began, keep := time.Now(), backup.Retention(a.plan.Archive.BackupRetention).Keep()
 		for {
 			image := a.newest().Image()
@@ -266,6 +266,7 @@ func (a *archive) awaitOrder(ctx context.Context) bool {
 			if time.Since(began) > work.Timeout+a.plan.Skew() {
 				return fmt.Errorf("%s", excess)
 			}
+			_ = c.EndHolds() // the next turn tries again
 			time.Sleep(2 * time.Second)
 		}
 	})

@@ -56,6 +56,7 @@ type ArchiveReport struct {
 	Failures []protocol.ArchiveFailure `json:"failures"`
 	// The simulation also runs on releases that lack these fields.
 	Copy        string    `json:"copy"`
+	HeldUntil   time.Time `json:"held_until"`
 	Point       time.Time `json:"backup_point"`
 	Timeline    int       `json:"timeline"`
 	Unconfirmed bool      `json:"backup_unconfirmed"`
@@ -109,8 +110,29 @@ func (c *Client) Promote() error {
 		}
 		timeline = max(timeline, report.Timeline)
 	}
-	order := fmt.Sprintf("%d/%016x", timeline+1, rand.Uint64())
-	set := []kadm.AlterConfig{{Name: "balsa.archive.promote", Value: &order}}
+	return c.orderArchive("balsa.archive.promote", fmt.Sprintf("%d/%016x", timeline+1, rand.Uint64()))
+}
+
+// EndHolds does what `balsa archive promote` does in a cluster that was rebooted, and deletes nothing.
+func (c *Client) EndHolds() error {
+	var last time.Time
+	for _, n := range c.Cluster.Nodes() {
+		report, err := c.AskArchive(n.ID)
+		if err != nil {
+			return err
+		}
+		if report.HeldUntil.After(last) {
+			last = report.HeldUntil
+		}
+	}
+	if last.IsZero() {
+		return nil
+	}
+	return c.orderArchive("balsa.archive.confirm", fmt.Sprint(last.UnixMilli()))
+}
+
+func (c *Client) orderArchive(config, order string) error {
+	set := []kadm.AlterConfig{{Name: config, Value: &order}}
 	changed, err := c.Admin().AlterBrokerConfigs(c.Ctx, set)
 	for _, r := range changed {
 		err = errors.Join(err, r.Err)
