@@ -90,8 +90,3 @@ func (s *suite) deleteAllOnImageOf(original *suite) {
 		return nil
 	})
 }
-
-func (s *suite) segments() []string {
-	isOther := func(name string) bool { return !strings.HasSuffix(name, ".segment") }
-	return slices.DeleteFunc(s.names("segments/"), isOther)
-}

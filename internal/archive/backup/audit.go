@@ -23,7 +23,7 @@ const (
 	// auditLife is how long the last step of the audit counts as proof.
 	auditLife = 2 * time.Minute
 	// longestPause is the longest time between two steps. An idle cluster always takes it.
-	longestPause = auditLife / 2
+	longestPause = 50 * time.Second
 	// sureLosses is the number of missing objects of an hour after which a listing is believed.
 	sureLosses = 8
 )

@@ -27,10 +27,19 @@ const (
 // whose archive it is, and how far its nodes have written.
 type archiveHeads map[string][]byte
 
-func readHeads(ctx context.Context, s *store.Opened) (archiveHeads, error) {
+// readHeads begins anew, a few times, if a lease moves to its next name meanwhile.
+func readHeads(ctx context.Context, s *store.Opened) (h archiveHeads, err error) {
+	const attempts = 3
+	for attempt, moved := 0, true; attempt < attempts && moved && err == nil; attempt++ {
+		h, moved, err = readHeadsOnce(ctx, s)
+	}
+	return h, err
+}
+
+func readHeadsOnce(ctx context.Context, s *store.Opened) (h archiveHeads, moved bool, err error) {
 	leases, err := listComplete(ctx, s, lease.LeasesFolder)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	names := []string{lease.ClaimName, startedName}
 	for _, name := range leases {
@@ -39,15 +48,18 @@ func readHeads(ctx context.Context, s *store.Opened) (archiveHeads, error) {
 			names = append(names, lease.LeasesFolder+"/"+name)
 		}
 	}
-	h := archiveHeads{}
+	h = archiveHeads{}
 	for _, name := range names {
-		if content, err := store.ReadAll(ctx, s.Plain, name, maxHeadBytes); err == nil {
+		switch content, err := store.ReadAll(ctx, s.Plain, name, maxHeadBytes); {
+		case err == nil:
 			h[name] = content
-		} else if !errors.Is(err, store.ErrNotFound) {
-			return nil, err
+		case !errors.Is(err, store.ErrNotFound):
+			return nil, false, err
+		case path.Dir(name) == lease.LeasesFolder:
+			moved = true
 		}
 	}
-	return h, nil
+	return h, moved, nil
 }
 
 // headPosition has the fields of a claim or a lease that grow when a cluster goes on.
@@ -186,7 +198,9 @@ func (j *Mirror) finish(ctx context.Context, source archiveHeads) error {
 	for _, p := range now.positions() {
 		j.result.InUse = j.result.InUse || p.Sequence > 0 && !p.Released
 	}
-	return j.writeHeads(ctx, source, slices.Sorted(maps.Keys(source)))
+	names := slices.Sorted(maps.Keys(source))
+	slices.Reverse(names) // a lease's renewal comes before the head that refers to it
+	return j.writeHeads(ctx, source, names)
 }
 
 func (j *Mirror) writeHeads(ctx context.Context, source archiveHeads, names []string) error {

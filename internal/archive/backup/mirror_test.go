@@ -115,8 +115,16 @@ func TestSecondCopyFollowsALeaseToItsNextName(t *testing.T) {
 	const renewal = "leases/node-1.renewal-p"
 	from.lease(0, 11, false)
 	from.put(from.Plain, renewal, `{"sequence":12}`)
+	from.memory.Intercept(func(op storetest.Op, name string) (none storetest.Fault) {
+		if op == storetest.Get && name == renewal {
+			from.memory.Lose(renewal)
+			from.memory.Set(renewal+".1", []byte(`{"sequence":12}`))
+		}
+		return none
+	})
 	must(run(from, to, false))
-	from.memory.Lose(renewal)
+	to.get(to.Plain, renewal+".1")
+	from.memory.Lose(renewal + ".1")
 	from.lease(0, 13, true)
 	if r, err := run(from, to, false); err != nil || r.InUse {
 		t.Errorf("after a clean stop: %+v, %v", r, err)

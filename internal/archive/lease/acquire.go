@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"balsa/internal/archive/store"
@@ -28,7 +29,7 @@ type Cluster struct {
 // ErrFenced if the node is a copy; it has then changed nothing in the store.
 //
 // If the store is full, a node whose disk knows the lease holds it without a write, so that it can
-// delete. Its first renewal then takes the lease.
+// delete. It gives the lease up when the store has room again.
 func (h *Holder) Acquire(ctx context.Context, c Claim, cluster Cluster) error {
 	h.renewing.Lock()
 	defer h.renewing.Unlock()
@@ -153,20 +154,24 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 	var waited, unchanged time.Duration
 	for {
 		l, err := h.read(ctx)
+		watched := l
+		if err == nil && l == nil {
+			watched, err = h.readRemains(ctx)
+		}
 		if err == nil {
-			err = h.vet(ctx, l, cluster, waited == 0)
+			err = h.vet(ctx, l, watched, cluster, waited == 0)
 		}
 		if err != nil {
 			return nil, err
 		}
 		h.change(func(s *State) { s.Checked = true })
 		pause, inherits := shortPause, l != nil && !h.disk.knows(l.Version)
-		if l != nil && !l.isSameWrite(&last) {
-			// At first, a change may be the late write of a process that has died.
-			if l.Version == last.Version && waited > WatchTime && !inherits {
-				return nil, h.copyOf(l)
+		if watched != nil && !watched.isSameWrite(&last) {
+			// A heartbeat shows a living holder. At first, it may be the late write of a dead one.
+			if watched.follows(&last) && waited > WatchTime && h.disk.knows(watched.Version) {
+				return nil, h.copyOf(watched)
 			}
-			last, unchanged = *l, 0
+			last, unchanged = *watched, 0
 		}
 		if h.isVacant(l) || unchanged >= l.watchTime() {
 			leased, agreed, err := h.askPeers(ctx, cluster, inherits, waited < peerWait)
@@ -189,11 +194,34 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 	}
 }
 
-// vet returns a copyError if the store is ahead of the disk.
-func (h *Holder) vet(ctx context.Context, l *Lease, cluster Cluster, first bool) error {
+// readRemains returns the latest of the objects that are left of a lost lease, or nil.
+func (h *Holder) readRemains(ctx context.Context) (last *Lease, err error) {
+	names, err := h.Store.Plain.List(ctx, LeasesFolder)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if node, ok := NodeOf(name); !ok || node != h.Node || strings.HasPrefix(name, tokenPrefix(node)) {
+			continue
+		}
+		l, err := readObject(ctx, h.Store, LeasesFolder+"/"+name, h.Node)
+		if err != nil {
+			return nil, err
+		}
+		// The heartbeat of a process without the lease has no sequence.
+		if l != nil && l.Sequence > 0 && h.disk.isIn(l.Claim) &&
+			(last == nil || l.Sequence > last.Sequence || l.follows(last)) {
+			last = l
+		}
+	}
+	return last, nil
+}
+
+// vet returns a copyError if the store is ahead of the disk. watched is l, or its remains.
+func (h *Holder) vet(ctx context.Context, l, watched *Lease, cluster Cluster, first bool) error {
 	switch disk := &h.disk; {
-	case l != nil && !disk.knows(l.Version) && !disk.Joining:
-		return h.copyOf(l)
+	case watched != nil && !disk.knows(watched.Version) && !disk.Joining:
+		return h.copyOf(watched)
 	case l == nil && first && !disk.Joining && h.State().Version == Version{} &&
 		(disk.Promotion == "" || len(disk.Versions) > 0):
 		ahead, err := cluster.Ahead(ctx, disk.Renewed)
@@ -217,9 +245,12 @@ func (h *Holder) isVacant(l *Lease) bool {
 	if l == nil {
 		return len(h.disk.Versions) == 0 || h.State().Version != Version{}
 	}
+	if l.Process == h.process {
+		return !h.isForeign(l)
+	}
 	// This process has the lock of the data directory, so an earlier one in that directory has ended.
 	sameDirectory := h.Instance != "" && l.Instance == h.Instance
-	return l.Process == h.process || sameDirectory || l.Released && l.Holder == h.Holder
+	return sameDirectory || l.Released && l.Holder == h.Holder
 }
 
 // askPeers reports whether the cluster is the archive's. A node with a lease proves that. Otherwise

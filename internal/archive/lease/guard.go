@@ -62,7 +62,7 @@ func (h *Holder) dueStep(adds bool) func(context.Context) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
-	case !h.state.Held || adds && age(h.written) >= h.pause+validity-renewInterval:
+	case !h.state.Held || adds && h.isOverdue():
 		return h.renew
 	case age(h.checked) >= validity:
 		return h.check

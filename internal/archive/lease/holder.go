@@ -166,6 +166,9 @@ func (h *Holder) Publish(now bool, change func(*Progress)) {
 	}
 }
 
+// Recheck makes the next write of the lease a renewal, which mends lost objects, and not a heartbeat.
+func (h *Holder) Recheck() { h.renewWithin(heartbeatInterval) }
+
 func (h *Holder) renewWithin(d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -31,7 +31,7 @@ type Lease struct {
 // be nil.
 func (l *Lease) watchTime() time.Duration {
 	if l == nil {
-		return WatchTime
+		return LongestWatch
 	}
 	return min(WatchTime+max(l.Pause-renewInterval, 0), LongestWatch)
 }

@@ -85,9 +85,9 @@ func read(ctx context.Context, s *store.Opened, node int32, names []string) (*Le
 	return nil, nil
 }
 
-// follows reports whether l is a heartbeat after a renewal. l may be nil.
-func (l *Lease) follows(renewal *Lease) bool {
-	return l != nil && l.Version == renewal.Version && l.Count > renewal.Count
+// follows reports whether l is a later heartbeat of the same version. l may be nil.
+func (l *Lease) follows(earlier *Lease) bool {
+	return l != nil && l.Version == earlier.Version && l.Count > earlier.Count
 }
 
 // readSeries returns the last write in a series of the head's process, or nil.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -31,7 +30,7 @@ func (h *Holder) whileHeld(ctx context.Context, step func(context.Context) error
 // keepAlive writes a heartbeat if the node has been idle since its last renewal, and else a renewal.
 func (h *Holder) keepAlive(ctx context.Context) error {
 	h.mu.Lock()
-	idle := !h.changed && h.pause > renewInterval && age(h.checked) < idleRenewInterval
+	idle := !h.changed && h.pause > renewInterval && age(h.checked) < idleRenewInterval && !h.isOverdue()
 	h.mu.Unlock()
 	if !idle {
 		return h.renew(ctx)
@@ -49,15 +48,20 @@ func (h *Holder) renew(ctx context.Context) error {
 	if h.taken {
 		return h.writeRenewal(ctx, next)
 	}
-	l, err := h.read(ctx)
+	// The store was full. Once it has room, Acquire watches again: a living holder could not write either.
+	object, err := h.describe(Version{Process: h.process}).encode()
+	if err == nil {
+		err = h.heartbeats.Put(ctx, object)
+	}
 	if err != nil {
 		return err
 	}
-	if err = h.take(ctx, l); errors.Is(err, errLostRace) {
-		return h.giveUp()
-	}
-	return err
+	return h.giveUp()
 }
+
+// isOverdue reports whether the last write of the lease no longer keeps a successor waiting. The
+// caller holds mu.
+func (h *Holder) isOverdue() bool { return age(h.written) >= h.pause+validity-renewInterval }
 
 // period is the time for which a write of the lease counts.
 type period struct {
@@ -88,6 +92,7 @@ func (h *Holder) check(ctx context.Context) error {
 	began := time.Now()
 	h.mu.Lock()
 	recent := age(h.checked) < shortPause // as in the renewal after a lone write
+	overdue := h.isOverdue()
 	h.mu.Unlock()
 	c := h.claim
 	var head *Lease
@@ -97,7 +102,7 @@ func (h *Holder) check(ctx context.Context) error {
 		reading.Go(func() { c, claimErr = ReadClaim(ctx, h.Store) })
 		reading.Go(func() { head, headErr = readObject(ctx, h.Store, Name(h.Node), h.Node) })
 	}
-	own, err := h.readOwn(ctx)
+	own, err := h.readOwn(ctx, overdue)
 	reading.Wait()
 	if claimErr == nil && c != h.claim || isClaimLost(claimErr) || h.isForeign(head) || h.isForeign(own) {
 		return h.giveUp()
@@ -114,10 +119,10 @@ func (h *Holder) check(ctx context.Context) error {
 	return nil
 }
 
-// readOwn returns the last renewal of this process, or nil. The store has a later one than the
-// process knows if a virtual machine was taken back to a snapshot of its memory.
-func (h *Holder) readOwn(ctx context.Context) (*Lease, error) {
-	if name := h.renewals.Name(); name != "" {
+// readOwn returns the last renewal of this process, or with whole also a later heartbeat. The store
+// has a later one than the process knows if a virtual machine runs from a snapshot of its memory.
+func (h *Holder) readOwn(ctx context.Context, whole bool) (*Lease, error) {
+	if name := h.renewals.Name(); name != "" && !whole {
 		if l, err := readObject(ctx, h.Store, name, h.Node); l != nil || err != nil {
 			return l, err
 		}
@@ -125,10 +130,11 @@ func (h *Holder) readOwn(ctx context.Context) (*Lease, error) {
 	return h.read(ctx)
 }
 
-// isForeign reports whether a lease of the present timeline was written without this disk. l may
-// be nil.
+// isForeign reports whether a lease of the present timeline was written without this disk, or by a
+// clone of this process. l may be nil.
 func (h *Holder) isForeign(l *Lease) bool {
-	return l != nil && h.disk.isIn(l.Claim) && !h.disk.knows(l.Version)
+	return l != nil && h.disk.isIn(l.Claim) &&
+		(!h.disk.knows(l.Version) || l.Process == h.process && l.Count > h.last.Count)
 }
 
 // read returns the node's lease in the present timeline, or nil.

@@ -102,34 +102,93 @@ func TestTheWatchIsShortAfterABusyHolder(t *testing.T) {
 	})
 }
 
-// A snapshot with memory takes the running process back, together with its disk.
+// snapshot copies a running node together with its memory. The copy goes on with keep.
+func (n *node) snapshot() *node {
+	n.end()
+	defer n.keep()
+	clone := n.image(n.name)
+	h, err := New(Config{Store: clone.opened, FS: clone.fs, Record: recordPath, Node: 1, Logger: n.Logger})
+	n.w.must(err)
+	h.process, h.claim, h.last, h.taken, h.hasHead, h.Used = n.process, n.claim, n.last, true, true, false
+	h.renewals, h.heartbeats, h.state = n.renewals, n.heartbeats, n.state
+	h.checked, h.written, h.pause = n.checked, n.written, n.pause
+	clone.Holder = h
+	return clone
+}
+
+func (n *node) checkGivesUp() {
+	n.w.Helper()
+	if err := n.put(); !errors.Is(err, ErrNotHeld) {
+		n.w.Errorf("put: %v", err)
+	}
+	if err := n.acquire(); !errors.Is(err, ErrFenced) {
+		n.w.Errorf("acquire: %v", err)
+	}
+}
+
 func TestAProcessThatIsTakenBackIsFenced(t *testing.T) {
 	for _, lost := range []time.Duration{time.Minute, time.Hour} { // the renewals get a new name in an hour
 		inBothStores(t, func(w *world) {
 			n := w.running()
-			n.end()
-			snapshot := n.image(n.name)
-			var err error
-			snapshot.Holder, err = New(Config{Store: snapshot.opened, FS: snapshot.fs, Record: recordPath, Node: 1})
-			w.must(err)
-			h := snapshot.Holder
-			h.process, h.claim, h.last, h.taken, h.hasHead = n.process, n.claim, n.last, true, true
-			h.renewals, h.heartbeats, h.state, h.pause = n.renewals, n.heartbeats, n.state, n.pause
-			n.keep()
+			snapshot := n.snapshot()
 			n.work(lost)
 			n.end()
-
-			h.checked = time.Now().Add(-time.Minute) // its clock has stood still
+			snapshot.checked, snapshot.written = time.Now().Add(-time.Minute), time.Now() // its clock stood still
 			snapshot.keep()
 			time.Sleep(2 * heartbeatInterval)
-			if err := snapshot.put(); !errors.Is(err, ErrNotHeld) {
-				w.Errorf("put: %v", err)
-			}
-			if err := snapshot.acquire(); !errors.Is(err, ErrFenced) {
-				w.Errorf("acquire: %v", err)
-			}
+			snapshot.checkGivesUp()
 		})
 	}
+}
+
+func TestACloneOfAProcessIsFencedBesideItsIdleOriginal(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.running()
+		clone := n.snapshot()
+		time.Sleep(2 * time.Minute)
+		clone.checkGivesUp()
+		w.must(n.put())
+	})
+}
+
+func TestALossGivesNoImageTheLeaseOfAnIdleOriginal(t *testing.T) {
+	for _, kind := range []string{"json", renewalKind, ""} {
+		inBothStores(t, func(w *world) {
+			n := w.running()
+			for _, name := range w.memory.Names() {
+				if strings.HasPrefix(name, LeasesFolder+"/"+nodePrefix(1)+kind) {
+					w.memory.Lose(name)
+				}
+			}
+			n.image("image").checkFenced("copy of the past")
+			w.must(n.put())
+		})
+	}
+}
+
+func TestALostHeartbeatFencesNobody(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.running()
+		n.end()
+		beat := n.heartbeats.Name()
+		time.AfterFunc(2*WatchTime, func() { w.memory.Lose(beat) })
+		n.boot += "+"
+		w.must(n.start())
+	})
+}
+
+func TestAFullStoreGivesNoImageTheLeaseOfItsOriginal(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.running()
+		w.fill()
+		image := n.image("image")
+		if w.must(image.start()); !image.State().Holds.Keep(time.Now()) {
+			w.Error("the image may delete")
+		}
+		w.memory.Intercept(nil)
+		image.checkGivesUp()
+		w.must(n.put())
+	})
 }
 
 func (w *world) fill() {
@@ -160,10 +219,10 @@ func TestAFullStoreCanBeEmptied(t *testing.T) {
 					w.Error("the node adds data without a renewal")
 				}
 				w.memory.Intercept(nil)
-				image := n.image("image")
+				if time.Sleep(2 * shortPause); !n.State().Held {
+					w.must(n.acquire())
+				}
 				w.must(n.put())
-				time.Sleep(2 * shortPause)
-				image.checkFenced("copy of the past")
 			})
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +24,7 @@ type fixture struct {
 	term    *term
 	keep    time.Duration
 	holds   lease.Holds
+	idle    atomic.Bool
 	suspect int64 // the last argument of Suspect
 	later   int64 // a timestamp behind those of all transaction markers
 }
@@ -37,7 +39,7 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 		Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler),
 		Keep:     func(context.Context) (time.Duration, error) { return f.keep, nil },
 		Holds:    func() lease.Holds { return f.holds },
-		Idle:     func() bool { return false },
+		Idle:     func() bool { return f.idle.Load() },
 		Timeline: 1, Suspect: func(upTo int64) { f.suspect = upTo },
 	})
 	return f

@@ -11,11 +11,12 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
+	"balsa/raft"
 )
 
 const (
 	// pagePause paces the sweeps: a node lists one page in that time, for all its partitions
-	// together. An idle node takes idlePagePause.
+	// together. In an idle cluster it takes idlePagePause.
 	pagePause, idlePagePause = 10 * time.Second, 4 * time.Minute
 	pageNames                = 1000
 	// Each partition is swept at least once in longestSweepInterval.
@@ -37,6 +38,16 @@ func (t *Tier) sweepInterval() time.Duration {
 		pause = idlePagePause
 	}
 	return min(time.Duration(max(t.pages.Load(), 1))*pause, longestSweepInterval)
+}
+
+// hastenSweeps returns to the pace of a busy cluster.
+func (t *Tier) hastenSweeps(terms map[raft.GroupID]*term) {
+	due := time.Now().Add(t.sweepInterval())
+	for _, p := range terms {
+		if !p.busy.Load() {
+			p.sweepAt, p.idleUntil = earlier(p.sweepAt, due), earlier(p.idleUntil, due)
+		}
+	}
 }
 
 // sweep compares the partition's folder with its catalog. It finds orphans, and segments that the

@@ -49,7 +49,7 @@ type Config struct {
 	KeepUntil time.Time
 	// Holds returns the running holds, which delay deletions too.
 	Holds func() lease.Holds
-	// Idle reports whether the node is idle. It then looks for lost segments less often.
+	// Idle reports whether all nodes are idle. They then look for lost segments less often.
 	Idle func() bool
 	// Suspect tells the backup that its snapshots up to a time may refer to a lost segment. The time
 	// is in ms since 1970.
@@ -122,7 +122,13 @@ func (t *Tier) Run(ctx context.Context) {
 	defer running.Wait()
 	slots := make(chan struct{}, concurrency)
 	terms := map[raft.GroupID]*term{}
+	wasIdle := false
 	timers.Every(ctx, interval, func() {
+		idle := t.Idle()
+		if wasIdle && !idle {
+			t.hastenSweeps(terms)
+		}
+		wasIdle = idle
 		led := map[raft.GroupID]bool{}
 		var pending, pages int64
 		for _, l := range t.Leaders() {

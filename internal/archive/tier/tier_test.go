@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -232,6 +233,33 @@ func TestAnIdlePartitionRests(t *testing.T) {
 	if f.Fill(12); !f.tier.poll(p) || p.pending == 0 {
 		t.Errorf("a sealed segment does not end the rest; %d bytes are pending", p.pending)
 	}
+}
+
+func TestSweepsFollowThePaceOfTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.grow(2)
+		var lists atomic.Int32
+		f.Store.Intercept(func(op storetest.Op, _ string) (none storetest.Fault) {
+			if op == storetest.List {
+				lists.Add(1)
+			}
+			return none
+		})
+		f.tier.Leaders = f.Manager().Leaders
+		f.idle.Store(true)
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer cancel()
+		running.Go(func() { f.tier.Run(ctx) })
+		time.Sleep(idlePagePause + time.Minute)
+		idle := lists.Swap(0)
+		f.idle.Store(false)
+		if time.Sleep(time.Minute); idle != 2 || lists.Load() < 4 {
+			t.Errorf("%d listings in five idle minutes, and %d in a busy one", idle, lists.Load())
+		}
+	})
 }
 
 func TestUploadsArePacedUnlessTheNodeIsBehind(t *testing.T) {

@@ -57,7 +57,9 @@ func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 				reports = append(reports, &s.backup)
 			}
 		}
-		a.idle.Store(idle)
+		if a.idle.Store(idle); !idle {
+			a.lease.Recheck()
+		}
 		if w.backup != nil {
 			a.confirm(w, reports)
 		}

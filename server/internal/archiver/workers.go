@@ -28,7 +28,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	w.tier = tier.New(tier.Config{
 		Store: a.leased, Leaders: a.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger,
 		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay,
-		Holds: a.holds, Idle: func() bool { return a.lease.State().Idle },
+		Holds: a.holds, Idle: a.idle.Load,
 		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})
