@@ -60,6 +60,9 @@ func upgradeArchive(t *testing.T, old release) {
 
 			a.change(a.Cluster.Node(3), a.release.binary, load)
 			a.awaitVerified("point") // a release without leases writes rounds that no lease knows
+			if old.since(t, withLeases) {
+				a.AwaitConfirmed() // old and new nodes accept each other's leases
+			}
 			a.change(a.Cluster.Node(3), a.binary, load)
 			a.Must(load.Stop(a.Within(timeout)))
 			a.AwaitConfirmed()

@@ -44,6 +44,7 @@ func (h *Holder) Acquire(ctx context.Context, c Claim, cluster Cluster) error {
 		h.disk.LastOrder = cluster.Promotion
 		if err = h.take(ctx, l); errors.Is(err, store.ErrFull) && l != nil {
 			err = nil
+			h.change(func(s *State) { s.Full = true })
 		}
 	}
 	if err == nil {

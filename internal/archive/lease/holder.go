@@ -59,6 +59,8 @@ type State struct {
 	Sequence uint64  `json:"sequence,omitempty"`
 	// Idle says that the node has the lease, and has changed next to nothing in the store of late.
 	Idle bool `json:"idle,omitempty"`
+	// Full says that the last renewal has failed, because the store is full.
+	Full bool `json:"full,omitempty"`
 	// Holds are those that the disk knows. Some may have ended.
 	Holds Holds `json:"holds,omitempty"`
 	// Copy is the reason why the node is fenced; empty if it is not.

@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
+
+	"balsa/internal/archive/store"
 )
 
 // whileHeld runs a step of the holder, after the wait for other steps. A failure brings the next
-// renewal forward.
+// renewal forward, but less so after a minute of failures.
 func (h *Holder) whileHeld(ctx context.Context, step func(context.Context) error) error {
 	if !h.State().Held {
 		return ErrNotHeld // without waiting for Acquire
@@ -21,7 +24,13 @@ func (h *Holder) whileHeld(ctx context.Context, step func(context.Context) error
 		return ErrNotHeld
 	}
 	if err := step(ctx); err != nil {
-		h.renewWithin(shortPause) // this also wakes Keep if the lease is lost
+		pause := shortPause
+		h.change(func(s *State) {
+			if s.Full = errors.Is(err, store.ErrFull); s.Held && age(h.written) > time.Minute {
+				pause = renewInterval
+			}
+		})
+		h.renewWithin(pause) // this also wakes Keep if the lease is lost
 		return fmt.Errorf("renew the lease of node %d: %w", h.Node, err)
 	}
 	return nil
@@ -218,7 +227,8 @@ func (h *Holder) write(ctx context.Context, p period, version Version, put func(
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err == nil {
-		h.written, h.answered, h.pause, h.state.Sequence = p.from, time.Now(), p.pause, version.Sequence
+		h.written, h.answered, h.pause = p.from, time.Now(), p.pause
+		h.state.Sequence, h.state.Full = version.Sequence, false
 	} else {
 		h.pause = min(h.pause, p.pause) // the write may have landed
 	}

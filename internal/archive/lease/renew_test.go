@@ -210,8 +210,10 @@ func TestAFullStoreCanBeEmptied(t *testing.T) {
 			inBothStores(t, func(w *world) {
 				n := w.running()
 				w.fill()
-				time.Sleep(time.Hour)
-				restart(n)
+				time.Sleep(2 * idleRenewInterval)
+				if restart(n); !n.State().Full {
+					w.Errorf("state %+v", n.State())
+				}
 				time.Sleep(time.Minute)
 				w.must(n.Guarded().Delete(w.Context(), "x"))
 				w.must(n.Guarded().Put(w.Context(), "marker", strings.NewReader(""), 0))
@@ -219,10 +221,12 @@ func TestAFullStoreCanBeEmptied(t *testing.T) {
 					w.Error("the node adds data without a renewal")
 				}
 				w.memory.Intercept(nil)
-				if time.Sleep(2 * shortPause); !n.State().Held {
+				if time.Sleep(renewInterval + shortPause); !n.State().Held {
 					w.must(n.acquire())
 				}
-				w.must(n.put())
+				if w.must(n.put()); n.State().Full {
+					w.Errorf("state %+v", n.State())
+				}
 			})
 		})
 	}

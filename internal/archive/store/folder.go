@@ -63,7 +63,8 @@ func (f *folder) explain(op, name string, err error) error {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("%s %s: %w: %w: give user %d access to the folder", op, where, ErrSettings, err, os.Getuid())
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return fmt.Errorf("%s %s: %w: %w: %s", op, where, ErrFull, err, fullRemedy)
+		code, _ := errors.AsType[syscall.Errno](err) // the rest names a temporary file
+		return fmt.Errorf("%s %s: %w (%w): %s", op, where, ErrFull, code, fullRemedy)
 	}
 	return fmt.Errorf("%s %s: %w", op, where, err)
 }

@@ -43,7 +43,7 @@ var (
 )
 
 // fullRemedy ends an ErrFull.
-const fullRemedy = "raise its limit, or shorten the retention of tiered topics; with a backup, backup-retention too"
+const fullRemedy = "add space or raise its limit, or shorten the retention of tiered topics and backup-retention"
 
 // IsLoss reports whether err says that an object is gone or damaged.
 func IsLoss(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrDamaged) }

@@ -47,7 +47,7 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 
 func (f *fixture) current() *term {
 	if l := f.Leader(); f.term == nil || f.term.Epoch != l.Epoch {
-		f.term = &term{Leader: l, unswept: true, sweepAt: time.Now().Add(time.Hour)}
+		f.term = &term{Leader: l, began: time.Now(), unswept: true, sweepAt: time.Now().Add(time.Hour)}
 	}
 	return f.term
 }

@@ -135,6 +135,20 @@ func (f *fixture) checkKeptUntil(event func()) {
 	f.checkStore()
 }
 
+func TestAShorterRetentionOfTheBackupIsNoticedSoonAfterAStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.keep = 7 * 24 * time.Hour
+		f.grow(2)
+		_, err := f.Partition().DeleteRecords(t.Context(), f.catalog().Segments[0].Next)
+		f.Must(errors.Join(err, f.try()))
+		f.keep = time.Minute
+		time.Sleep(time.Minute)
+		f.runSteps()
+		f.checkStore()
+	})
+}
+
 func TestTheBackupLearnsOfALostSegmentThatHasLeftTheLog(t *testing.T) {
 	f := newFixture(t)
 	f.tier.Backup, f.keep = true, time.Hour

@@ -68,7 +68,9 @@ func (t *Tier) deleteReleased(p *term, v *replica.View) *step {
 			}
 		}
 		if n == 0 {
-			p.deleteAt = earlier(due(released[0]), time.Now().Add(longestSweepInterval))
+			// After a restart, the controller may be about to store a shorter retention.
+			wait := min(max(time.Since(p.began), retryPause), longestSweepInterval)
+			p.deleteAt = earlier(due(released[0]), time.Now().Add(wait))
 			return nil
 		}
 		p.deleteAt = time.Time{}

@@ -98,6 +98,7 @@ func (t *Tier) LacksSegments(id raft.GroupID) bool {
 // term is one epoch in which this node leads a partition.
 type term struct {
 	replica.Leader
+	began time.Time
 	// The fields up to busy belong to the goroutine of Run.
 	seen      replica.View // at the last poll that found nothing to do
 	sealed    log.Offset   // likewise
@@ -138,7 +139,7 @@ func (t *Tier) Run(ctx context.Context) {
 			led[l.ID] = true
 			p := terms[l.ID]
 			if p == nil || p.Epoch != l.Epoch && !p.busy.Load() {
-				p = &term{Leader: l, unswept: l.View().Tiered} // it sweeps at once
+				p = &term{Leader: l, began: time.Now(), unswept: l.View().Tiered} // it sweeps at once
 				terms[l.ID] = p
 			}
 			due := t.poll(p)

@@ -78,6 +78,9 @@ func (a *Archiver) work(ctx context.Context, w *workers) {
 // that a hold has inherited.
 func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
 	retention, err := backup.ReadRetention(ctx, a.store)
+	if a.Settings.Backup && a.lease.State().Full { // the controller cannot store a shorter one
+		retention = 0
+	}
 	if retention = max(retention, backup.Retention(a.holds().Retention())); a.Settings.Backup {
 		retention = max(retention, backup.Retention(a.Settings.BackupRetention))
 	}
