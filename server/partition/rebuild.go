@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/verdict"
@@ -44,25 +43,74 @@ func (m *Manager) awaitRestore(r *localReplica, t *cluster.Topic) error {
 // Rebuild is the log of a partition while it is restored from a backup. It is a backup.Sink.
 type Rebuild struct {
 	plog   *log.Log
-	epochs []log.Epoch // reused by Append
+	epochs []log.Epoch // reused by write
 	gapEnd log.Offset  // the end of the last gap that has offsets
+
+	// Set by Follow.
+	preview *Preview
+	from    log.Offset // the entries before it are left out
+	sieve   *log.Sieve // nil: all later entries stay
+
+	// The position after the last entry that Append has taken.
+	next  log.Index
+	end   log.Offset
+	epoch log.Epoch
+	begun bool // plog has its first position
 }
 
 // NewRebuild creates an empty log in dir.
 func NewRebuild(dir string, options log.Options, topic cluster.TopicConfig) (*Rebuild, error) {
 	options.Config = logConfig(topic, maxQueueSegmentBytes)
 	options.Config.FlushEveryAppend = false
+	options.Config.PreallocateBytes = 1 // zeros help only an fsync, and many logs would fill a disk with them
 	plog, _, err := log.Open(dir, options)
 	return &Rebuild{plog: plog}, err
 }
 
+// Follow makes the log leave out the entries that the old replicas were allowed to drop. v has seen
+// the entries that the log is about to get. An archive has the records before archivedTo. Call it
+// before each Begin.
+func (r *Rebuild) Follow(v *Preview, archivedTo log.Offset) {
+	r.preview, r.from, r.sieve = v, max(v.Start(), archivedTo), v.sieve()
+}
+
 // Begin implements backup.Sink.
 func (r *Rebuild) Begin(first log.Index, base log.Offset, epoch log.Epoch) error {
-	return r.plog.Reset(first, base, epoch, nil)
+	r.next, r.end, r.epoch, r.begun = first, base, epoch, false
+	return nil
+}
+
+// begin empties the log, unless that was done since Begin. Its first entry will be the next one.
+func (r *Rebuild) begin() error {
+	if r.begun {
+		return nil
+	}
+	r.begun = true
+	return r.plog.Reset(r.next, r.end, r.epoch, nil)
 }
 
 // Append implements backup.Sink.
-func (r *Rebuild) Append(batches []batch.Batch) error {
+func (r *Rebuild) Append(batches []batch.Batch) (err error) {
+	kept := make([]batch.Batch, 0, len(batches))
+	for _, b := range batches {
+		h := b.Header()
+		if r.from == 0 || h.NextOffset() > r.from {
+			if err = r.begin(); err != nil {
+				return err
+			}
+			if r.sieve == nil {
+				kept = append(kept, b)
+			} else if kept, err = r.sieve.Add(kept, b, r.next); err != nil {
+				return fmt.Errorf("entry %d of %s: %w", r.next, r.plog.Dir(), err)
+			}
+		}
+		r.next, r.end, r.epoch = r.next+log.Index(h.Entries()), h.NextOffset(), h.Epoch
+	}
+	return r.write(kept)
+}
+
+// write appends batches to the log.
+func (r *Rebuild) write(batches []batch.Batch) error {
 	r.epochs = r.epochs[:0]
 	for _, b := range batches {
 		h := b.Header()
@@ -73,13 +121,40 @@ func (r *Rebuild) Append(batches []batch.Batch) error {
 	return r.plog.Append(batches, r.epochs, log.FlushAsConfigured)
 }
 
+// errBackupChanged means that the two passes of a restore have read different entries.
+var errBackupChanged = errors.New("the backup has changed while it was read: run the restore again")
+
 // Truncate implements backup.Sink.
-func (r *Rebuild) Truncate(from log.Index) error { return r.plog.TruncateSuffix(from) }
+func (r *Rebuild) Truncate(from log.Index) error {
+	if r.preview != nil && !r.preview.replaced {
+		return errBackupChanged
+	}
+	r.next = from
+	return r.plog.TruncateSuffix(from)
+}
+
+// Size returns the bytes of the entries in the log.
+func (r *Rebuild) Size() int64 { return r.plog.Size() }
+
+// flush writes the rest of the entries. It returns the state to begin with, and its last entry.
+func (r *Rebuild) flush(o *Origin) (state []byte, covered log.Index, err error) {
+	if err = r.begin(); err == nil && r.sieve != nil {
+		err = r.write(r.sieve.Flush(nil))
+	}
+	switch v := r.preview; {
+	case err != nil || v == nil:
+		return o.State, o.Index, err
+	case v.next != r.next || v.end != r.end:
+		return nil, 0, errBackupChanged
+	}
+	state, covered = r.preview.result()
+	return state, covered, nil
+}
 
 // Close closes the log.
 func (r *Rebuild) Close() error { return r.plog.Close() }
 
-// Origin is the state from which a Rebuild begins.
+// Origin is the state from which a Rebuild begins. After Follow, the Preview replaces State and Index.
 type Origin struct {
 	State   []byte    // of the snapshot, without a catalog
 	Index   log.Index // the last entry that State covers
@@ -95,13 +170,16 @@ type Origin struct {
 // Finish applies the entries, ends the transactions that no coordinator will end, and makes the log
 // that of a new Raft group. The result depends only on the entries and on o.
 func (r *Rebuild) Finish(ctx context.Context, o *Origin) error {
-	p := &Partition{plog: r.plog, changes: new(atomic.Uint64)}
-	p.machine, p.delivery = newMachine(p), delivery.New(ctx, delivery.Config{Log: deliveryLog{p}})
-	m := p.machine
-	if err := m.Restore(catalog.Join(o.Catalog, o.State)); err != nil {
+	state, covered, err := r.flush(o)
+	if err != nil {
 		return err
 	}
-	if err := r.apply(ctx, m, r.plog.FirstIndex(), o.Index); err != nil {
+	m := detachedMachine(ctx, r.plog)
+	p := m.p
+	if err := m.Restore(catalog.Join(o.Catalog, state)); err != nil {
+		return err
+	}
+	if err := r.apply(ctx, m, r.plog.FirstIndex(), covered); err != nil {
 		return err
 	}
 	applied := r.plog.LastIndex()
@@ -111,7 +189,7 @@ func (r *Rebuild) Finish(ctx context.Context, o *Origin) error {
 	if err := r.renameGroup(p.delivery, o); err != nil {
 		return err
 	}
-	if err := r.apply(ctx, m, applied+1, o.Index); err != nil {
+	if err := r.apply(ctx, m, applied+1, covered); err != nil {
 		return err
 	}
 	m.Apply(nil) // ends Reindex
@@ -159,15 +237,21 @@ func (r *Rebuild) apply(ctx context.Context, m *machine, next, covered log.Index
 			if err != nil {
 				return fmt.Errorf("%w: entry %d of %s: %w", log.ErrCorrupt, next, r.plog.Dir(), err)
 			}
-			e := raft.Entry{Index: next, Epoch: h.Epoch, Kind: h.Kind, Header: h, Payload: rest[:h.Length]}
-			if h.IsInternal() {
-				e.Payload = batch.Batch(e.Payload).InternalPayload()
-			}
+			e := entryOf(next, &h, rest[:h.Length])
 			entries, rest, next = append(entries, e), rest[h.Length:], next+log.Index(h.Entries())
 		}
 		take(entries)
 	}
 	return ctx.Err()
+}
+
+// entryOf returns a stored batch as the machine takes it.
+func entryOf(index log.Index, h *batch.Header, b batch.Batch) raft.Entry {
+	e := raft.Entry{Index: index, Epoch: h.Epoch, Kind: h.Kind, Header: *h, Payload: b}
+	if h.IsInternal() {
+		e.Payload = b.InternalPayload()
+	}
+	return e
 }
 
 // endTransactions appends a marker for each open transaction that is not pending.
@@ -184,7 +268,7 @@ func (r *Rebuild) endTransactions(t *producerTable, o *Origin) error {
 			markers = append(markers, b)
 		}
 	}
-	return r.Append(markers)
+	return r.write(markers)
 }
 
 // renameGroup appends the entries that rename a share group.
@@ -195,5 +279,5 @@ func (r *Rebuild) renameGroup(groups *delivery.Engine, o *Origin) error {
 		b.Stamp(0, r.plog.LastEpoch())
 		entries = append(entries, b)
 	}
-	return r.Append(entries)
+	return r.write(entries)
 }

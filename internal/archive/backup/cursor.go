@@ -36,13 +36,15 @@ func (g *Group) End() End { return g.cursor.end }
 // cursor joins the chunks of one group to a log. Chunks may overlap, because a new leader begins at
 // a mark that may be old.
 type cursor struct {
-	sink   Sink // nil: the entries are only counted
-	begun  bool
-	end    End
-	epochs []log.EpochStart
-	fixed  log.Index // the snapshot's index: entries up to it are never replaced
-	beyond log.Index // the last entry of a chunk that did not fit
-	out    []batch.Batch
+	sink  Sink // nil: the entries are only counted
+	begun bool
+	// archive is Target.Archive.
+	archive bool
+	end     End
+	epochs  []log.EpochStart
+	fixed   log.Index // the snapshot's index: entries up to it are never replaced
+	beyond  log.Index // the last entry of a chunk that did not fit
+	out     []batch.Batch
 }
 
 func (c *cursor) begin(first log.Index, base log.Offset, epoch log.Epoch) error {
@@ -108,7 +110,7 @@ func (c *cursor) add(index log.Index, h *batch.Header, b batch.Batch) (fits bool
 		b = batch.Gap(int64(last-c.end.Index), offsets) // the log may have its first entries already
 	case h.BaseOffset != c.end.Next:
 		return false, nil
-	case h.Kind == batch.KindConfiguration, h.Kind == batch.KindArchive, h.Kind == batch.KindBackup:
+	case h.Kind == batch.KindConfiguration, h.Kind == batch.KindArchive && !c.archive, h.Kind == batch.KindBackup:
 		b = batch.Internal(batch.KindNoop, nil) // the restored group has other members, and another archive
 	}
 	c.push(b, h.Epoch)

@@ -64,6 +64,20 @@ type Group struct {
 // Name returns a name such as orders-3.
 func (g *Group) Name() string { return fmt.Sprintf("%s-%d", g.Topic.Name, g.ID.Partition) }
 
+// SnapshotBytes returns the size of the snapshot's own entries, which follow the segments.
+func (g *Group) SnapshotBytes() (bytes int64) {
+	add := func(chunks []object.Chunk) {
+		for i := range chunks {
+			bytes += int64(chunks[i].Bytes)
+		}
+	}
+	add(g.Snapshot.inline)
+	for _, e := range g.Snapshot.extents {
+		add(e.chunks)
+	}
+	return bytes
+}
+
 // youth is how long a new partition may have no snapshot: it has to elect a leader first.
 const youth = 5 * Period
 

@@ -25,6 +25,8 @@ type Target struct {
 	// Segments and Snapshot say whether the entries before the snapshot's index are read: those of
 	// the archived segments, and those of the snapshot itself. Segments needs Snapshot.
 	Segments, Snapshot bool
+	// Archive says that Sink takes the entries about archived segments. Otherwise it gets no-ops.
+	Archive bool
 }
 
 const (
@@ -53,7 +55,7 @@ func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress 
 			continue
 		}
 		t := target(g)
-		g.cursor = cursor{sink: t.Sink, fixed: g.Snapshot.Index}
+		g.cursor = cursor{sink: t.Sink, archive: t.Archive, fixed: g.Snapshot.Index}
 		work.Go(func() (err error) {
 			lost[i], err = p.replaySnapshot(working, g, t, progress)
 			return err
@@ -80,6 +82,19 @@ func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress 
 	return nil
 }
 
+// Rehearse is Replay on a copy of the plan, so the plan can still be replayed. It returns the losses
+// that it has found.
+func (p *Plan) Rehearse(ctx context.Context, target func(*Group) Target, progress *atomic.Int64) ([]error, error) {
+	copied := &Plan{Point: p.Point, reader: p.reader, since: p.since, listed: map[name]bool{}}
+	originals := map[*Group]*Group{}
+	for _, g := range p.Groups {
+		c := *g
+		copied.Groups, originals[&c] = append(copied.Groups, &c), g
+	}
+	err := copied.Replay(ctx, func(g *Group) Target { return target(originals[g]) }, progress)
+	return copied.Losses, err
+}
+
 // Stored returns a segment of the group in the backup's store.
 func (p *Plan) Stored(g *Group, s *catalog.Segment) object.Stored {
 	return object.Stored{Store: p.reader.store, Folder: catalog.FolderOf(g.ID.Topic, g.ID.Partition), Segment: s}
@@ -97,7 +112,8 @@ func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress 
 		if !store.IsLoss(err) {
 			return err
 		}
-		lost, *c = append(lost, fmt.Errorf("%s lacks its oldest records: %w", g.Name(), err)), cursor{sink: c.sink, fixed: c.fixed}
+		lost = append(lost, fmt.Errorf("%s lacks its oldest records: %w", g.Name(), err))
+		*c = cursor{sink: c.sink, archive: c.archive, fixed: c.fixed}
 		g.Catalog = new(catalog.Catalog)
 		return nil
 	}

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
+	"balsa/server/cluster"
 )
 
 // segmentLoss is the loss of a segment's object. A new snapshot of the backup does not mend it.
@@ -23,6 +25,30 @@ func (e segmentLoss) Unwrap() error { return e.error }
 func IsSegmentLoss(err error) bool {
 	_, ok := errors.AsType[segmentLoss](err)
 	return ok
+}
+
+// WereTiered returns the topics that the old cluster tiered. The backup names those of its point.
+// The sizes of the segments tell of earlier times and earlier releases: only a tiered topic uploads
+// the rest of a sealed file, and all others wait until they can fill an object.
+func (p *Plan) WereTiered() map[cluster.TopicID]bool {
+	const slack = 1 << 10 // a segment leaves out the internal entries at its ends
+	isRest := func(s catalog.Segment) bool { return s.Bytes < object.MaxBytes-slack }
+	tiered := map[cluster.TopicID]bool{}
+	for _, id := range p.Tiered {
+		tiered[id] = true
+	}
+	for _, g := range p.Groups {
+		if slices.ContainsFunc(g.Catalog.Segments, isRest) {
+			tiered[g.Topic.ID] = true
+		}
+	}
+	return tiered
+}
+
+// IsTiered reports whether the segments of a restored topic belong in an archive: it is tiered by
+// its present config, or it was tiered and its config does not rule that out.
+func IsTiered(c *cluster.TopicConfig, was bool) bool {
+	return c.Tiered || was && !c.CleanupCompact && !c.CleanupAck && !c.DeleteArchived
 }
 
 // CheckSegments is CheckSegmentsWith, and reads only the table of each segment.

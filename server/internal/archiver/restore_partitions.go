@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,8 @@ import (
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/verdict"
+	"balsa/internal/human"
+	"balsa/internal/platform"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
@@ -32,6 +35,8 @@ type RestoreSite struct {
 	Partial bool
 	// Progress counts the bytes that were read or copied.
 	Progress *atomic.Int64
+	// DiskUsage measures FS. If it is nil, the restore does not check for space before it writes.
+	DiskUsage platform.DiskUsage
 }
 
 const (
@@ -56,33 +61,42 @@ type restoredLogs struct {
 
 // rebuilt is one of them.
 type rebuilt struct {
-	*partition.Rebuild
-	from   *backup.Group
-	id     raft.GroupID
-	voters []raft.NodeID
-	tiered bool  // its segments stay in an archive
-	bytes  int64 // that were appended to the log
-	// outline gets the same entries as the log.
+	*partition.Rebuild // nil until the second pass
+	preview            *partition.Preview
+	config             cluster.TopicConfig
+	from               *backup.Group
+	id                 raft.GroupID
+	voters             []raft.NodeID
+	tiered             bool       // its segments stay in an archive
+	checked            log.Offset // takeEvicted has read the segments from this offset on
+	bytes              int64      // in the log, after replay
+	// outline gets all entries, also those that the log leaves out.
 	outline *partition.Outline
 	expiry  int64 // records before this time are beyond the retention, in ms since 1970
 }
 
 // Begin implements backup.Sink.
 func (r *rebuilt) Begin(first log.Index, base log.Offset, epoch log.Epoch) error {
+	r.Follow(r.preview, r.archivedTo()) // a loss may have emptied the catalog
 	return errors.Join(r.outline.Begin(first, base, epoch), r.Rebuild.Begin(first, base, epoch))
 }
 
 // Append implements backup.Sink.
 func (r *rebuilt) Append(batches []batch.Batch) error {
-	for _, b := range batches {
-		r.bytes += int64(len(b))
-	}
 	return errors.Join(r.outline.Append(batches), r.Rebuild.Append(batches))
 }
 
 // Truncate implements backup.Sink.
 func (r *rebuilt) Truncate(from log.Index) error {
 	return errors.Join(r.outline.Truncate(from), r.Rebuild.Truncate(from))
+}
+
+// archivedTo returns the offset before which the records stay in an archive.
+func (r *rebuilt) archivedTo() log.Offset {
+	if !r.tiered {
+		return 0
+	}
+	return r.from.Catalog.End()
 }
 
 func newRestoredLogs(at RestoreSite, plan *backup.Plan, dir string) *restoredLogs {
@@ -92,7 +106,7 @@ func newRestoredLogs(at RestoreSite, plan *backup.Plan, dir string) *restoredLog
 	}
 }
 
-// add creates the log of a partition. One of which the backup has nothing gets none, and begins
+// add notes a partition to restore. One of which the backup has nothing gets no log, and begins
 // empty.
 func (p *restoredLogs) add(
 	from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig,
@@ -100,7 +114,7 @@ func (p *restoredLogs) add(
 	if from.Snapshot == nil {
 		return nil
 	}
-	r := &rebuilt{from: from, id: id, voters: voters}
+	r := &rebuilt{from: from, id: id, voters: voters, config: config, checked: math.MaxInt64}
 	r.tiered = p.Archive != nil && isTiered(&config, p.tiered[from.Topic.ID])
 	if config.CleanupDelete && config.RetentionMs >= 0 {
 		r.expiry = time.Now().UnixMilli() - config.RetentionMs
@@ -108,30 +122,88 @@ func (p *restoredLogs) add(
 	if r.outline, err = partition.NewOutline(from.State, from.Snapshot.Index, r.expiry); err != nil {
 		return err
 	}
-	if r.Rebuild, err = partition.NewRebuild(path.Join(p.dir, id.String()), p.options, config); err != nil {
-		return err
-	}
 	p.all, p.byGroup[from] = append(p.all, r), r
 	return nil
 }
 
-// replay fills the logs. others returns the target of a group that has no log here.
+// replay fills the logs in two passes. The first finds the entries that the logs need, and writes
+// nothing. others returns the target of a group that has no log here.
 func (p *restoredLogs) replay(ctx context.Context, others func(*backup.Group) backup.Target) error {
+	write := func(ctx context.Context) error { return p.write(ctx, others) }
+	for _, step := range []func(context.Context) error{
+		p.checkSegments, p.preview, p.takeEvicted, p.checkSpace, p.checkTiered, write,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+		if err := p.checkLosses(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *restoredLogs) checkSegments(ctx context.Context) error {
 	var groups []*backup.Group
 	for _, r := range p.all {
 		groups = append(groups, r.from)
 	}
-	if err := p.plan.CheckSegments(ctx, groups); err != nil {
+	return p.plan.CheckSegments(ctx, groups)
+}
+
+// preview is the first pass. It also takes the deleted segments out of the plan.
+func (p *restoredLogs) preview(ctx context.Context) (err error) {
+	for _, r := range p.all {
+		g := r.from
+		if r.preview, err = partition.NewPreview(ctx, partition.PreviewConfig{
+			State: g.State, Catalog: g.Catalog, Index: g.Snapshot.Index, Next: g.Snapshot.Next,
+			Bytes: g.SnapshotBytes(), Queue: r.config.CleanupAck,
+		}); err != nil {
+			return fmt.Errorf("restore %s: %w", g.Name(), err)
+		}
+	}
+	losses, err := p.plan.Rehearse(ctx, func(g *backup.Group) backup.Target {
+		r := p.byGroup[g]
+		if r == nil {
+			return backup.Target{}
+		}
+		queue := r.config.CleanupAck
+		return backup.Target{Sink: r.preview, Snapshot: queue, Segments: queue && !r.tiered, Archive: true}
+	}, p.Progress)
+	if !p.Partial { // otherwise the second pass finds them again
+		p.plan.Losses = append(p.plan.Losses, losses...)
+	}
+	for _, r := range p.all {
+		r.from.Catalog = r.from.Catalog.Part(r.preview.Start(), math.MaxInt64)
+	}
+	return err
+}
+
+// checkSpace fails only if the logs surely do not fit. It ignores a disk that cannot be measured.
+func (p *restoredLogs) checkSpace(context.Context) error {
+	if err := p.FS.MkdirAll(p.dir); err != nil || p.DiskUsage == nil {
 		return err
 	}
-	if err := p.checkLosses(); err != nil {
-		return err
+	var least, about int64
+	for _, r := range p.all {
+		l, a := r.preview.Space(r.archivedTo())
+		least, about = least+l, about+a
 	}
-	if err := p.checkTiered(ctx); err != nil {
-		return err
+	if _, free, err := p.DiskUsage(p.dir); err == nil && least > free {
+		return fmt.Errorf("%w: the restore needs about %s in %s, and %s are free",
+			vfs.ErrNoSpace, human.Bytes(about), p.dir, human.Bytes(free))
 	}
-	if err := p.checkLosses(); err != nil {
-		return err
+	return nil
+}
+
+// write is the second pass.
+func (p *restoredLogs) write(ctx context.Context, others func(*backup.Group) backup.Target) error {
+	for _, r := range p.all {
+		plog, err := partition.NewRebuild(path.Join(p.dir, r.id.String()), p.options, r.config)
+		if err != nil {
+			return fmt.Errorf("restore %s: %w", r.from.Name(), err)
+		}
+		r.Rebuild = plog
 	}
 	err := p.plan.Replay(ctx, func(g *backup.Group) backup.Target {
 		if r := p.byGroup[g]; r != nil {
@@ -139,10 +211,10 @@ func (p *restoredLogs) replay(ctx context.Context, others func(*backup.Group) ba
 		}
 		return others(g)
 	}, p.Progress)
-	if err != nil {
-		return err
+	for _, r := range p.all {
+		r.bytes = r.Size()
 	}
-	return p.checkLosses()
+	return err
 }
 
 func (p *restoredLogs) checkLosses() error {
@@ -182,6 +254,8 @@ func (p *restoredLogs) finish(ctx context.Context, judge func(raft.GroupID) verd
 // close closes the logs that finish has not.
 func (p *restoredLogs) close() {
 	for _, r := range p.all {
-		_ = r.Close() // the restore has failed, or it is closed already
+		if r.Rebuild != nil {
+			_ = r.Close() // the restore has failed, or it is closed already
+		}
 	}
 }

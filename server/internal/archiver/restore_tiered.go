@@ -2,37 +2,47 @@ package archiver
 
 import (
 	"context"
-	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/store"
-	"balsa/server/cluster"
 )
 
-// wereTiered returns the topics that the old cluster tiered. The backup names those of its point.
-// The sizes of the segments tell of earlier times and earlier releases: only a tiered topic uploads
-// the rest of a sealed file, and all others wait until they can fill an object.
-func wereTiered(plan *backup.Plan) map[cluster.TopicID]bool {
-	const slack = 1 << 10 // a segment leaves out the internal entries at its ends
-	isRest := func(s catalog.Segment) bool { return s.Bytes < object.MaxBytes-slack }
-	tiered := map[cluster.TopicID]bool{}
-	for _, id := range plan.Tiered {
-		tiered[id] = true
-	}
-	for _, g := range plan.Groups {
-		if slices.ContainsFunc(g.Catalog.Segments, isRest) {
-			tiered[g.Topic.ID] = true
-		}
-	}
-	return tiered
-}
+// The rules about tiered topics are shared with `balsa backup verify`.
+var wereTiered, isTiered = (*backup.Plan).WereTiered, backup.IsTiered
 
-// isTiered reports whether the segments of a restored topic belong in an archive: it is tiered by
-// its present config, or it was tiered and its config does not rule that out.
-func isTiered(c *cluster.TopicConfig, was bool) bool {
-	return c.Tiered || was && !c.CleanupCompact && !c.CleanupAck && !c.DeleteArchived
+// takeEvicted adds the segments to the plan that the old replicas evicted after the snapshot. The
+// rounds have these records too. So a lost segment is no loss: the records from there on go to the disk.
+func (p *restoredLogs) takeEvicted(ctx context.Context) error {
+	work, working := errgroup.WithContext(ctx)
+	work.SetLimit(restoreConcurrency)
+	for _, r := range p.all {
+		evicted := r.preview.Evicted()
+		// Only the backup decides, because the nodes may have different settings.
+		if !r.tiered || !p.tiered[r.from.Topic.ID] || evicted == nil {
+			continue
+		}
+		work.Go(func() error {
+			known := r.from.Catalog.End()
+			later, end := evicted.From(known), known
+			for i := range later {
+				if err := p.check(working, r, &later[i]); store.IsLoss(err) {
+					break
+				} else if err != nil {
+					return err
+				}
+				end = later[i].Next
+			}
+			if end > known {
+				r.from.Catalog, r.checked = evicted.Part(0, end), known
+			}
+			return nil
+		})
+	}
+	return work.Wait()
 }
 
 // checkTiered reads the segments that finish will copy, because a copy within a store checks no
@@ -45,7 +55,10 @@ func (p *restoredLogs) checkTiered(ctx context.Context) error {
 		}
 	}
 	return p.plan.CheckSegmentsWith(ctx, groups, func(ctx context.Context, g *backup.Group, s *catalog.Segment) error {
-		return p.check(ctx, p.byGroup[g], s)
+		if r := p.byGroup[g]; s.Next <= r.checked {
+			return p.check(ctx, r, s)
+		}
+		return nil
 	})
 }
 

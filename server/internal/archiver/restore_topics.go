@@ -16,6 +16,7 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/verdict"
+	"balsa/internal/platform"
 	"balsa/internal/timers"
 	"balsa/log/vfs"
 	"balsa/raft"
@@ -23,16 +24,17 @@ import (
 	"balsa/server/partition"
 )
 
-// topicRestorerConfig configures a topicRestorer. All fields are required.
+// topicRestorerConfig configures a topicRestorer. Only DiskUsage is optional.
 type topicRestorerConfig struct {
-	Node     raft.NodeID
-	FS       vfs.FS
-	Dir      string // for logs that are not complete; it is emptied
-	Archive  *store.Opened
-	Resolver *cluster.Resolver
-	Image    func() *cluster.Image
-	Health   *health.Board
-	Logger   *slog.Logger
+	Node      raft.NodeID
+	FS        vfs.FS
+	Dir       string // for logs that are not complete; it is emptied
+	Archive   *store.Opened
+	Resolver  *cluster.Resolver
+	Image     func() *cluster.Image
+	Health    *health.Board
+	Logger    *slog.Logger
+	DiskUsage platform.DiskUsage
 }
 
 // topicRestorer carries out the cluster.RestoreOrders of a running node, one topic at a time. It is
@@ -111,7 +113,11 @@ func (t *topicRestorer) Run(ctx context.Context) {
 			if isFinal(err) {
 				err = fmt.Errorf("%w; the node has given up: delete the topic, and restore it again", err)
 				j.final = err
-				_ = t.FS.RemoveAll(t.topicDir(topic.ID)) // or else at the next start
+			} else if errors.Is(err, vfs.ErrNoSpace) {
+				err = fmt.Errorf("%w; the node tries again: free space on its disk, or delete the topic", err)
+			}
+			if err != nil { // the other topics need the space
+				_ = t.FS.RemoveAll(t.topicDir(topic.ID)) // or else at the next attempt or start
 			}
 			t.Health.Report(health.Restore, topic.Name, err)
 			t.mu.Lock()
@@ -168,6 +174,7 @@ func (t *topicRestorer) restore(ctx context.Context, topic *cluster.Topic) error
 	}
 	at := RestoreSite{
 		FS: t.FS, Source: t.Archive, Archive: t.Archive, Partial: order.Partial, Progress: new(atomic.Int64),
+		DiskUsage: t.DiskUsage,
 	}
 	logs := newRestoredLogs(at, plan, t.topicDir(topic.ID))
 	defer logs.close()
