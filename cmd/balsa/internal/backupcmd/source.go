@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -136,8 +137,18 @@ func explain(err error) error {
 	if errors.Is(err, backup.ErrNoBackup) {
 		return cli.Failf("`balsa backup list` shows the times and the topics that a backup has", "%w", err)
 	}
+	if _, explained := errors.AsType[*cli.Error](err); !explained && isNoSpace(err) {
+		return cli.Failf(spaceHint, "%w", err)
+	}
 	return err
 }
+
+func isNoSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+const spaceHint = "free space or take a larger disk, and run the restore again; `balsa backup verify` says how much " +
+	"it needs. With --topics on all nodes it needs less, and so it does with --archive if topics are tiered"
 
 // shownLosses bounds the losses that are printed.
 const shownLosses = 20

@@ -12,6 +12,7 @@ import (
 	"balsa/internal/archive/backup"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
+	"balsa/server/cluster"
 )
 
 type verifyCmd struct {
@@ -53,15 +54,18 @@ type verifyResult struct {
 	CheckedBytes int64    `json:"checked_bytes"`
 	Losses       []string `json:"losses"`
 	Warnings     []string `json:"warnings"`
+
+	Space *restoreSpace `json:"restore_space,omitempty"`
 }
 
 // verification is one call of `balsa backup verify`.
 type verification struct {
 	*verifyCmd
 	verifyResult
-	request backup.Request
-	plan    *backup.Plan // nil without a backup
-	age     time.Duration
+	request  backup.Request
+	plan     *backup.Plan // nil without a backup
+	resolver *cluster.Resolver
+	age      time.Duration
 	// The losses by their remedies: of the backup's objects, of segments, and of objects that no
 	// restore needs.
 	inBackup, inSegments, unneeded []error
@@ -105,6 +109,9 @@ func (c *verifyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err == nil {
 		fmt.Fprintf(std.Out, "%s; checked %s\n", v.summary(), human.Bytes(v.CheckedBytes))
 	}
+	if err == nil && v.Space != nil {
+		fmt.Fprintln(std.Out, v.Space)
+	}
 	return err
 }
 
@@ -116,9 +123,11 @@ func (v *verification) check(ctx context.Context) (err error) {
 	if v.request.At, err = v.millis(); err != nil {
 		return err
 	}
-	if v.request.Source, _, err = v.open(nil); err != nil {
+	source, settings, err := v.open(nil)
+	if err != nil {
 		return err
 	}
+	v.request.Source, v.resolver = source, cluster.NewResolver(&settings)
 	heads, err := readHeads(ctx, v.request.Source)
 	if err != nil {
 		return err
@@ -153,11 +162,7 @@ func (v *verification) checkBackup(ctx context.Context) (err error) {
 	}
 	v.plan, v.Point = plan, backup.FormatTime(plan.Point)
 	v.verifyResult.Topics, v.Partitions = count(plan)
-	if err := plan.CheckSegments(ctx, plan.Groups); err != nil {
-		return err
-	}
-	target := func(*backup.Group) backup.Target { return backup.Target{Snapshot: true, Segments: !v.Quick} }
-	if err := plan.Replay(ctx, target, v.request.Progress); err != nil {
+	if err := v.replay(ctx); err != nil {
 		return err
 	}
 	for _, loss := range plan.Losses {
@@ -184,6 +189,28 @@ func (v *verification) checkBackup(ctx context.Context) (err error) {
 			human.Roughly(v.age), oldCauses))
 	}
 	return nil
+}
+
+// replay reads the backup, and estimates the space of a restore.
+func (v *verification) replay(ctx context.Context) error {
+	if err := v.plan.CheckSegments(ctx, v.plan.Groups); err != nil {
+		return err
+	}
+	previews, err := newPreviews(ctx, v.plan, v.resolver)
+	if err != nil {
+		return err
+	}
+	err = v.plan.Replay(ctx, func(g *backup.Group) backup.Target {
+		target := backup.Target{Snapshot: true, Segments: !v.Quick, Archive: true}
+		if preview := previews[g]; preview != nil {
+			target.Sink = preview
+		}
+		return target
+	}, v.request.Progress)
+	if err == nil {
+		v.Space = previews.space(v.plan, v.resolver)
+	}
+	return err
 }
 
 const (
