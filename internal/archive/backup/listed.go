@@ -79,8 +79,13 @@ func (p *Plan) checkListed(ctx context.Context) error {
 	for _, node := range slices.Sorted(maps.Keys(lists)) {
 		p.expect(lists[node])
 		if lost, broken := brokenAfter(lists[node], p.Point); broken {
-			p.Losses = append(p.Losses, fmt.Errorf("the store has lost %s, and perhaps earlier objects of node %d",
-				r.timeline.path(lost), node))
+			last, err := r.lastRound(ctx, node, p.Point) // its list tells what the points before it need
+			if err != nil {
+				return err
+			}
+			err = fmt.Errorf("the store has lost %s, and perhaps earlier objects of node %d",
+				r.timeline.path(lost), node)
+			p.Losses = append(p.Losses, datedLoss{err, last})
 		} else if r.heads[node] != nil {
 			later = append(later, slices.DeleteFunc(lists[node], func(n name) bool { return n.time <= p.Point })...)
 		}
@@ -95,6 +100,16 @@ func (p *Plan) checkListed(ctx context.Context) error {
 	lost, err = r.findLost(ctx, later)
 	p.Missing = append(p.Missing, lost...)
 	return err
+}
+
+// lastRound returns the time of a node's last round in the store up to a time; 0 if there is none.
+func (r *Reader) lastRound(ctx context.Context, node raft.NodeID, to int64) (int64, error) {
+	for n, err := range r.backward(ctx, kindEntries, to) {
+		if err != nil || n.node == node && n.isRound() {
+			return n.time, err
+		}
+	}
+	return 0, nil
 }
 
 // isLatest reports whether the plan has the end of its timeline.
@@ -124,7 +139,7 @@ func (r *Reader) findLost(ctx context.Context, names []name) (lost []error, err 
 			}
 		}
 		if damage != nil {
-			lost = append(lost, damage)
+			lost = append(lost, datedLoss{damage, n.time})
 		}
 	}
 	return lost, nil

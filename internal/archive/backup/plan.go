@@ -28,9 +28,11 @@ type Plan struct {
 	// them.
 	Missing []error
 
-	reader *Reader
-	since  int64         // the time of the oldest object that is needed
-	listed map[name]bool // the needed objects that a round or a lease lists
+	reader   *Reader
+	wanted   func(*cluster.Topic) bool
+	required []string      // the topics that Image must have
+	since    int64         // the time of the oldest object that is needed
+	listed   map[name]bool // the needed objects that a round or a lease lists
 }
 
 // ErrIncomplete means that a backup has lost something.
@@ -98,7 +100,7 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Top
 		return nil, err
 	}
 	p := &Plan{Point: point, Image: now.Image, Tiered: now.Tiered, reader: r, since: now.Time, listed: map[name]bool{}}
-	p.Missing = slices.Clone(r.missing)
+	p.Missing, p.wanted = slices.Clone(r.missing), wanted
 	for _, t := range now.Image.Topics {
 		for n := 0; n < len(t.Partitions) && wanted(t); n++ {
 			_, old := earlier.Image.Partition(t.ID, int32(n))
@@ -109,6 +111,17 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Top
 		return cmp.Or(cmp.Compare(a.Topic.Name, b.Topic.Name), a.Topic.ID.Compare(b.Topic.ID), cmp.Compare(a.ID.Partition, b.ID.Partition))
 	})
 	return p, p.findSnapshots(ctx)
+}
+
+// require fails with ErrNoBackup unless the plan has topics with these names.
+func (p *Plan) require(topics []string) error {
+	p.required = topics
+	for _, name := range topics {
+		if p.Image.TopicsByName[name] == nil {
+			return fmt.Errorf("%w of a topic %q at %s", ErrNoBackup, name, FormatTime(p.Point))
+		}
+	}
+	return nil
 }
 
 // findSnapshots gives each group its latest snapshot.

@@ -71,12 +71,18 @@ func (p *Plan) Replay(ctx context.Context, target func(*Group) Target, progress 
 	if err := p.checkListed(ctx); err != nil {
 		return err
 	}
+	explained := len(p.Losses) > 0 // the lost objects then tell when the backup was whole
 	for _, g := range p.Groups {
 		switch c := &g.cursor; {
 		case c.beyond > c.end.Index:
 			p.Losses = append(p.Losses, fmt.Errorf("the backup of %s has a hole at offset %d: later records cannot be restored", g.Name(), c.end.Next))
 		case g.Snapshot != nil && p.Point-g.seen > staleAge.Milliseconds():
-			p.Losses = append(p.Losses, fmt.Errorf("the backup of %s ends at %s: since then it had no leader that wrote to the archive", g.Name(), FormatTime(g.seen)))
+			loss := fmt.Errorf("the backup of %s ends at %s: since then it had no leader that wrote to the archive",
+				g.Name(), FormatTime(g.seen))
+			if !explained {
+				loss = datedLoss{loss, g.seen + 1}
+			}
+			p.Losses = append(p.Losses, loss)
 		}
 	}
 	return nil
@@ -112,7 +118,7 @@ func (p *Plan) replaySnapshot(ctx context.Context, g *Group, t Target, progress 
 		if !store.IsLoss(err) {
 			return err
 		}
-		lost = append(lost, fmt.Errorf("%s lacks its oldest records: %w", g.Name(), err))
+		lost = append(lost, datedLoss{fmt.Errorf("%s lacks its oldest records: %w", g.Name(), err), s.in.time})
 		*c = cursor{sink: c.sink, archive: c.archive, fixed: c.fixed}
 		g.Catalog = new(catalog.Catalog)
 		return nil

@@ -65,13 +65,11 @@ func (q *Request) Plan(ctx context.Context) (*Plan, error) {
 	p, err := r.Plan(ctx, point, func(t *cluster.Topic) bool {
 		return t.Internal() || len(q.Topics) == 0 || slices.Contains(q.Topics, t.Name)
 	})
+	if err == nil {
+		err = p.require(q.Topics)
+	}
 	if err != nil {
 		return nil, err
-	}
-	for _, name := range q.Topics {
-		if p.Image.TopicsByName[name] == nil {
-			return nil, fmt.Errorf("%w of a topic %q at %s", ErrNoBackup, name, FormatTime(point))
-		}
 	}
 	return p, nil
 }

@@ -17,7 +17,10 @@ import (
 )
 
 // segmentLoss is the loss of a segment's object. A new snapshot of the backup does not mend it.
-type segmentLoss struct{ error }
+type segmentLoss struct {
+	error
+	path string
+}
 
 func (e segmentLoss) Unwrap() error { return e.error }
 
@@ -73,7 +76,7 @@ func (p *Plan) CheckSegmentsWith(
 			work.Go(func() error {
 				err := check(working, g, &g.Catalog.Segments[k])
 				if store.IsLoss(err) {
-					lost[i][k], err = segmentLoss{err}, nil
+					lost[i][k], err = segmentLoss{err, p.Stored(g, &g.Catalog.Segments[k]).Path()}, nil
 				}
 				return err
 			})
@@ -86,7 +89,8 @@ func (p *Plan) CheckSegmentsWith(
 		all := g.Catalog
 		for k, err := range lost[i] {
 			if next := all.Segments[k].Next; err != nil {
-				p.Losses = append(p.Losses, fmt.Errorf("%s cannot be restored before offset %d: %w", g.Name(), next, err))
+				err = fmt.Errorf("%s cannot be restored before offset %d: %w", g.Name(), next, err)
+				p.Losses = append(p.Losses, datedLoss{err, g.Snapshot.in.time})
 				g.Catalog = all.Part(next, math.MaxInt64)
 			}
 		}
@@ -120,7 +124,7 @@ func (p *Plan) readSegments(ctx context.Context, g *Group, take func(*object.Chu
 			err = object.Scan(&object.Scanner{Body: body}, t.key.Path(), t.value.Chunks, take)
 		}
 		if store.IsLoss(err) {
-			err = segmentLoss{err}
+			err = segmentLoss{err, t.key.Path()}
 		}
 		return survive(err)
 	})

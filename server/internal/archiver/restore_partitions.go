@@ -136,8 +136,8 @@ func (p *restoredLogs) replay(ctx context.Context, others func(*backup.Group) ba
 		if err := step(ctx); err != nil {
 			return err
 		}
-		if err := p.checkLosses(); err != nil {
-			return err
+		if !p.Partial && len(p.plan.Losses) > 0 {
+			return p.plan.Refusal(ctx)
 		}
 	}
 	return nil
@@ -215,13 +215,6 @@ func (p *restoredLogs) write(ctx context.Context, others func(*backup.Group) bac
 		r.bytes = r.Size()
 	}
 	return err
-}
-
-func (p *restoredLogs) checkLosses() error {
-	if p.Partial {
-		return nil
-	}
-	return p.plan.Incomplete()
 }
 
 // finish copies the segments of tiered partitions, and completes the logs.

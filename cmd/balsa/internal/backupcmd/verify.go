@@ -46,6 +46,8 @@ type verifyResult struct {
 	// Reach.
 	Reach      string   `json:"reach,omitempty"`
 	AgeSeconds *float64 `json:"age_seconds,omitempty"` // of Reach
+	// LastWhole is set after a loss: the last point that a restore can take without --partial.
+	LastWhole string `json:"last_whole,omitempty"`
 
 	// Without a backup, a topic or a partition is counted only if it has segments.
 	Topics       int64    `json:"topics"`
@@ -84,8 +86,11 @@ func (c *verifyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	stop := cli.ShowProgress(ctx, std.Err,
 		func() string { return "checked " + human.Bytes(v.request.Progress.Load()) })
 	err := v.check(ctx)
-	stop()
 	losses := slices.Concat(v.inBackup, v.inSegments, v.unneeded)
+	if err == nil && len(losses) > 0 && v.plan != nil {
+		v.findLastWhole(ctx)
+	}
+	stop()
 	if v.Complete = err == nil && len(losses) == 0 && !v.unproven && !v.unconfirmed; err == nil {
 		err = v.judge()
 	} else if _, explained := errors.AsType[*cli.Error](err); !explained && ctx.Err() == nil {
@@ -172,7 +177,13 @@ func (v *verification) checkBackup(ctx context.Context) (err error) {
 			v.inBackup = append(v.inBackup, loss)
 		}
 	}
-	v.unneeded = plan.Missing
+	for _, missing := range plan.Missing {
+		if v.At == "" {
+			v.unneeded = append(v.unneeded, missing)
+		} else { // the question is whether that time can be restored
+			v.Warnings = append(v.Warnings, missing.Error())
+		}
+	}
 	reach, err := plan.Reach(ctx)
 	if err != nil {
 		return err
@@ -211,6 +222,17 @@ func (v *verification) replay(ctx context.Context) error {
 		v.Space = previews.space(v.plan, v.resolver)
 	}
 	return err
+}
+
+// findLastWhole sets LastWhole, if there is such a point.
+func (v *verification) findLastWhole(ctx context.Context) {
+	if len(v.plan.Losses) == 0 {
+		v.LastWhole = v.Point
+	} else if whole, err := v.plan.LastWhole(ctx); err != nil {
+		v.Warnings = append(v.Warnings, fmt.Sprintf("cannot tell when the backup was last whole: %v", err))
+	} else if whole > 0 {
+		v.LastWhole = backup.FormatTime(whole)
+	}
 }
 
 const (
@@ -252,7 +274,13 @@ func (v *verification) judge() error {
 	default:
 		return nil
 	}
-	return cli.Failf(hint, "%s is not complete", subject)
+	switch v.LastWhole {
+	case "":
+		return cli.Failf(hint, "%s is not complete", subject)
+	case v.Point:
+		return cli.Failf(hint, "the archive is not complete, but its backup is whole with --at %s", v.Point)
+	}
+	return cli.Failf(hint, "%s is not complete. It is last whole with --at %s", subject, v.LastWhole)
 }
 
 // withoutSnapshot counts the groups of which the backup has nothing.
