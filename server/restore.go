@@ -39,6 +39,9 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 	at := archiver.RestoreSite{
 		FS: p.FS, Source: q.Source, Partial: q.Partial, Progress: cmp.Or(q.Progress, new(atomic.Int64)),
 	}
+	if !q.IgnoreSpace {
+		at.DiskUsage = p.DiskUsage
+	}
 	if _, err := checkArchivePlace(p, &c); err != nil {
 		return nil, "", err
 	}

@@ -40,6 +40,8 @@ type Request struct {
 	Topics []string // none: all
 	// Partial restores the remaining records if the backup has lost something.
 	Partial bool
+	// IgnoreSpace writes even if the disk seems too small. Its file system may compress.
+	IgnoreSpace bool
 	// Progress counts the bytes that were read or copied. It may be nil.
 	Progress *atomic.Int64
 	// Warn gets a warning for each thing that is not restored, or will soon be deleted. It may be nil.

@@ -119,6 +119,7 @@ func Open(c Config) (*Archiver, error) {
 	a.topics, err = newTopicRestorer(topicRestorerConfig{
 		Node: raft.NodeID(s.NodeID), FS: c.Platform.FS, Dir: filepath.Join(dir, "restore"), Archive: a.leased,
 		Resolver: c.Resolver, Image: c.Machine.Image, Health: a.health, Logger: c.Logger,
+		DiskUsage: c.Platform.DiskUsage,
 	})
 	if err != nil {
 		return nil, err

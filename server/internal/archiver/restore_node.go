@@ -42,8 +42,8 @@ func PlanNodeRestore(
 	ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config,
 ) (*NodeRestore, error) {
 	n := &NodeRestore{place: at, plan: plan, settings: settings, resolver: cluster.NewResolver(settings)}
-	if err := plan.Incomplete(); err != nil && !at.Partial {
-		return nil, err
+	if len(plan.Losses) > 0 && !at.Partial {
+		return nil, plan.Refusal(ctx)
 	}
 	for _, id := range settings.Brokers() {
 		n.Nodes = append(n.Nodes, raft.NodeID(id))

@@ -25,6 +25,8 @@ type RestoreCmd struct {
 
 	IfNeeded bool `group:"A node of a new cluster" help:"For a script that runs before each start: a node with data stays as it is, and an empty one joins if the new cluster has already run."`
 
+	IgnoreSpace bool `group:"A node of a new cluster" help:"Write even if the disk seems too small."`
+
 	DataDir string `group:"A node of a new cluster" placeholder:"DIR" help:"The node's empty data directory (default data)."`
 	NodeID  string `group:"A node of a new cluster" name:"node-id" placeholder:"N" help:"Id of the node (default 1)."`
 	Peers   string `group:"A node of a new cluster" placeholder:"ID@HOST:PORT,..." help:"All nodes of the new cluster; none: a single node."`
@@ -66,6 +68,7 @@ func (c *RestoreCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	request := &backup.Request{Source: source, Topics: c.Topics, Partial: c.Partial, Progress: new(atomic.Int64)}
+	request.IgnoreSpace = c.IgnoreSpace
 	if request.At, err = c.millis(); err != nil {
 		return err
 	}

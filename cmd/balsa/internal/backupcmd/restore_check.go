@@ -48,7 +48,7 @@ func (r *topicRestore) check(ctx context.Context, w *wanted) error {
 	}
 	plan := w.contents.plan
 	if printLosses(r.std.Err, plan.Losses); !r.Partial && plan.Incomplete() != nil {
-		return cli.Failf(partialHint, "nothing was restored: %w", plan.Incomplete())
+		return cli.Failf(partialHint, "nothing was restored: %w", plan.Refusal(ctx))
 	}
 	for _, missing := range plan.Missing {
 		if w == r.topics[len(r.topics)-1] { // they are the same for all topics

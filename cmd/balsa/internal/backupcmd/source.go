@@ -147,8 +147,9 @@ func isNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-const spaceHint = "free space or take a larger disk, and run the restore again; `balsa backup verify` says how much " +
-	"it needs. With --topics on all nodes it needs less, and so it does with --archive if topics are tiered"
+const spaceHint = "free space or take a larger disk, and run the restore again: `balsa backup verify` says how much " +
+	"it needs. --topics leaves topics out, and --archive keeps tiered records off the disk. " +
+	"If the file system compresses, add --ignore-space"
 
 // shownLosses bounds the losses that are printed.
 const shownLosses = 20
