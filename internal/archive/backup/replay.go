@@ -171,12 +171,15 @@ func (p *Plan) entryObjects(ctx context.Context, to int64) (names []name, err er
 	return names, nil
 }
 
+// restoreVersion changes when a release makes other logs or states of the same objects.
+const restoreVersion = 2
+
 // Digest identifies the objects that the plan reads. Nodes that have the same digest restore the
 // same logs.
 func (p *Plan) Digest(ctx context.Context) ([]byte, error) {
 	names, err := p.entryObjects(ctx, p.Point)
 	sum := sha256.New()
-	fmt.Fprintln(sum, p.Image.ClusterID, p.Image.Version)
+	fmt.Fprintln(sum, restoreVersion, p.Image.ClusterID, p.Image.Version)
 	for _, n := range names {
 		fmt.Fprintln(sum, n.base())
 	}

@@ -2,6 +2,8 @@ package archiver
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -19,7 +21,8 @@ var wereTiered, isTiered = (*backup.Plan).WereTiered, backup.IsTiered
 func (p *restoredLogs) takeEvicted(ctx context.Context) error {
 	work, working := errgroup.WithContext(ctx)
 	work.SetLimit(restoreConcurrency)
-	for _, r := range p.all {
+	lost := make([]error, len(p.all))
+	for k, r := range p.all {
 		evicted := r.preview.Evicted()
 		// Only the backup decides, because the nodes may have different settings.
 		if !r.tiered || !p.tiered[r.from.Topic.ID] || evicted == nil {
@@ -30,6 +33,8 @@ func (p *restoredLogs) takeEvicted(ctx context.Context) error {
 			later, end := evicted.From(known), known
 			for i := range later {
 				if err := p.check(working, r, &later[i]); store.IsLoss(err) {
+					lost[k] = fmt.Errorf("%s goes to the disk from offset %d on. Leave the backup as it is "+
+						"until all nodes are restored: %w", r.from.Name(), later[i].Base, err)
 					break
 				} else if err != nil {
 					return err
@@ -42,7 +47,9 @@ func (p *restoredLogs) takeEvicted(ctx context.Context) error {
 			return nil
 		})
 	}
-	return work.Wait()
+	err := work.Wait()
+	p.plan.Missing = append(p.plan.Missing, slices.DeleteFunc(lost, func(err error) bool { return err == nil })...)
+	return err
 }
 
 // checkTiered reads the segments that finish will copy, because a copy within a store checks no
