@@ -39,6 +39,9 @@ func (s *Server) open() error {
 	if err := s.openArchive(); err != nil {
 		return err
 	}
+	if err := s.markFirstStart(); err != nil {
+		return err
+	}
 	if err := s.openListeners(); err != nil {
 		return err
 	}

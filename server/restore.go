@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"balsa/internal/archive/backup"
+	"balsa/internal/archive/lease"
 	"balsa/internal/platform"
 	"balsa/log"
 	"balsa/raft"
@@ -29,6 +30,9 @@ var (
 // restore`. Each node in c.Peers needs the same request. It returns the plan that it has carried
 // out, and the id of the new cluster. After an error a server refuses the directory, and RestoreOn
 // may be called again.
+//
+// If q.At is backup.Latest and another node has restored with c's archive, RestoreOn sets q.At to
+// that node's point, because the backup may have grown since.
 func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *backup.Request) (plan *backup.Plan, clusterID string, err error) {
 	if err := c.Validate(); err != nil {
 		return nil, "", err
@@ -53,14 +57,42 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 			return nil, "", ErrSameArchive
 		}
 	}
-	if plan, err = q.Plan(ctx); err != nil {
+	if _, err := followOrigin(ctx, at, &c, q); err != nil {
 		return nil, "", err
 	}
-	node, err := archiver.PlanNodeRestore(ctx, at, plan, &c)
+	if plan, clusterID, err = restoreNode(ctx, p, at, &c, q); err != nil {
+		// Nodes that begin together find no origin, and may take different points. One of them wins.
+		if followed, _ := followOrigin(ctx, at, &c, q); followed && plan != nil && plan.Point != q.At {
+			return restoreNode(ctx, p, at, &c, q)
+		}
+	}
+	return plan, clusterID, err
+}
+
+// followOrigin gives a request for the latest state the point of the first node's restore.
+func followOrigin(ctx context.Context, at archiver.RestoreSite, c *config.Config, q *backup.Request) (bool, error) {
+	if q.At != backup.Latest || at.Archive == nil || len(c.Peers) < 2 {
+		return false, nil
+	}
+	origin, err := lease.ReadOrigin(ctx, backup.RetryingOpened(at.Archive))
+	if origin != nil {
+		q.At = origin.Point
+	}
+	return origin != nil, err
+}
+
+func restoreNode(
+	ctx context.Context, p platform.Platform, at archiver.RestoreSite, c *config.Config, q *backup.Request,
+) (*backup.Plan, string, error) {
+	plan, err := q.Plan(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	node, err := archiver.PlanNodeRestore(ctx, at, plan, c)
 	if err != nil {
 		return plan, "", err
 	}
-	if err = writeRestored(ctx, p, &c, node); err == nil && q.Warn != nil {
+	if err = writeRestored(ctx, p, c, node); err == nil && q.Warn != nil {
 		for _, warning := range node.Warnings() {
 			q.Warn(warning)
 		}
@@ -87,5 +119,12 @@ func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, n
 	if err := raft.SeedMetadata(filepath.Join(c.DataDir, membership.MetadataDir), node.Nodes, log.Index(image.Version), image.Snapshot()); err != nil {
 		return err
 	}
-	return membership.FinishRestore(p.FS, c.DataDir, raft.NodeID(c.NodeID), image.ClusterID)
+	return membership.FinishRestore(p.FS, c.DataDir, raft.NodeID(c.NodeID), image.ClusterID, node.SharesArchive())
+}
+
+// markFirstStart tells the archive that a restored data directory is about to run.
+func (s *Server) markFirstStart() error {
+	return s.identity.FirstStart(func(cluster, token string) error {
+		return s.archive.MarkFirstStart(context.Background(), cluster, token)
+	})
 }

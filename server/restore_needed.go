@@ -19,8 +19,8 @@ import (
 // node. It returns the reason why the node is to start without a restore, or "". from is the
 // normalised location of the backup, which is not read: it may be gone.
 //
-// If the new cluster has run, its nodes have gone on from the backup. An empty data directory is
-// then marked as that of a node which joins.
+// A node that may have run in the new cluster has gone on from the backup. Its empty data directory
+// is marked as that of a node which joins. A node that is only late needs the restore.
 func RestoreNeededOn(ctx context.Context, p platform.Platform, c config.Config, from string) (string, error) {
 	if c.ArchiveLocation == "" {
 		return "", errors.New("--if-needed needs the setting archive: only that shows whether the new cluster has run")
@@ -40,16 +40,27 @@ func RestoreNeededOn(ctx context.Context, p platform.Platform, c config.Config, 
 	if archive.Location == from {
 		return "", ErrSameArchive
 	}
-	var started bool
-	err = backup.Retry(ctx, func() (err error) {
-		started, err = lease.HasStarted(ctx, archive)
-		return err
-	})
-	if err != nil || !started {
+	if ran, err := lease.MayHaveRun(ctx, backup.RetryingOpened(archive), c.NodeID); err != nil || !ran {
 		return "", err
 	}
-	whyNot := "a cluster has run with " + archive.Location + ", so this node will join its peers"
+	whyNot := fmt.Sprintf("node %d has run with %s, or may have, so it will join its peers. "+
+		"If they have lost their data too, restore all with another, empty archive", c.NodeID, archive.Location)
 	return whyNot, prepareJoin(p, c.DataDir, raft.NodeID(c.NodeID))
+}
+
+// JoinIfSpareOn is the way out for a late node whose restore has failed, for example because the
+// backup is gone. If the other nodes have started and can rebuild all its replicas, it marks the data
+// directory as that of a node which joins, and returns true.
+func JoinIfSpareOn(ctx context.Context, p platform.Platform, c config.Config) (bool, error) {
+	archive, err := archiver.OpenStore(p, c.ArchiveLocation, &c.Archive)
+	if err != nil {
+		return false, fmt.Errorf("archive: %w", err)
+	}
+	if spare, err := archiver.IsSpare(ctx, archive, c.Brokers()); err != nil || !spare || len(c.Peers) < 2 {
+		return false, err
+	}
+	err = prepareJoin(p, c.DataDir, raft.NodeID(c.NodeID))
+	return err == nil, err
 }
 
 func prepareJoin(p platform.Platform, dir string, node raft.NodeID) error {

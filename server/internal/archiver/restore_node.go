@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -77,29 +78,52 @@ func (n *NodeRestore) identify(ctx context.Context) error {
 	return err
 }
 
-// checkArchive returns an error if the new cluster's archive is out of reach, or another cluster's.
+// SharesArchive reports whether the new cluster has an archive and several nodes. Its restores then
+// agree through a lease.Origin.
+func (n *NodeRestore) SharesArchive() bool { return n.place.Archive != nil && len(n.Nodes) > 1 }
+
+// checkArchive returns an error if the new cluster's archive is out of reach or another cluster's, or
+// if this node may have run with it.
 func (n *NodeRestore) checkArchive(ctx context.Context) error {
 	if n.place.Archive == nil {
 		return nil
 	}
-	return backup.Retry(ctx, func() error {
-		c, err := lease.ReadClaim(ctx, n.place.Archive)
-		switch {
-		case errors.Is(err, store.ErrNotFound):
-			return nil
-		case err == nil && c.Cluster != n.Image.ClusterID:
-			return fmt.Errorf("%w: %s is the archive of cluster %s, and this restore makes cluster %s. If that is another node's restore, "+
-				"use its --at, --topics and settings. Otherwise choose an empty place", store.ErrSettings, n.place.Archive.Location, c.Cluster, n.Image.ClusterID)
-		case err != nil:
-			return err
-		}
-		started, err := lease.HasStarted(ctx, n.place.Archive)
-		if started {
-			return fmt.Errorf("%w: a restored cluster has already run with %s. If it still runs, start this node empty, with --join. If it is lost, "+
-				"restore from that archive. For another restore of this backup, choose an empty place", store.ErrSettings, n.place.Archive.Location)
-		}
+	archive := backup.RetryingOpened(n.place.Archive)
+	origin, err := lease.ReadOrigin(ctx, archive)
+	if err == nil {
+		err = n.checkOrigin(origin)
+	}
+	if err != nil {
 		return err
-	})
+	}
+	switch c, err := lease.ReadClaim(ctx, archive); {
+	case errors.Is(err, store.ErrNotFound):
+	case err != nil:
+		return err
+	case c.Cluster != n.Image.ClusterID:
+		return n.otherCluster(c.Cluster, "--at")
+	}
+	ran, err := lease.MayHaveRun(ctx, archive, n.settings.NodeID)
+	if ran && err == nil {
+		return fmt.Errorf("%w: node %d has already run with %s, or may have. If its cluster still runs, start it "+
+			"empty, with --join. If the cluster is lost, restore from that archive. For another restore of this "+
+			"backup, choose an empty place", store.ErrSettings, n.settings.NodeID, archive.Location)
+	}
+	return err
+}
+
+// checkOrigin returns an error if another restore has begun the archive. origin may be nil.
+func (n *NodeRestore) checkOrigin(origin *lease.Origin) error {
+	if origin == nil || origin.Cluster == n.Image.ClusterID {
+		return nil
+	}
+	return n.otherCluster(origin.Cluster, "--at "+backup.FormatTime(origin.Point))
+}
+
+func (n *NodeRestore) otherCluster(id, at string) error {
+	return fmt.Errorf("%w: %s is the archive of cluster %s, and this restore makes cluster %s. If that is another "+
+		"node's restore, use its --topics, its settings and its %s. Otherwise choose an empty place",
+		store.ErrSettings, n.place.Archive.Location, id, n.Image.ClusterID, at)
 }
 
 // claimArchive makes the archive that of the new cluster. It comes late, so that a restore that
@@ -109,11 +133,29 @@ func (n *NodeRestore) claimArchive(ctx context.Context) error {
 		return nil
 	}
 	archive := backup.RetryingOpened(n.place.Archive)
-	return backup.Retry(ctx, func() error { // for the write
+	return backup.Retry(ctx, func() error { // for the writes
+		if n.SharesArchive() {
+			wanted := lease.Origin{Cluster: n.Image.ClusterID, Point: n.plan.Point, Spare: spareNodes(n.Image)}
+			origin, err := lease.TakeOrigin(ctx, archive, wanted, catalog.Root, backup.Root)
+			if err = cmp.Or(err, n.checkOrigin(origin)); err != nil {
+				return err
+			}
+		}
 		_, err := lease.TakeClaim(ctx, archive, lease.NewClaim(archive, n.Image.ClusterID, n.archive),
 			catalog.Root, backup.Root)
 		return err
 	})
+}
+
+// spareNodes returns lease.Origin.Spare.
+func spareNodes(image *cluster.Image) int {
+	fewest := cluster.CoordinatorReplicas
+	for _, t := range image.Topics {
+		for _, p := range t.Partitions {
+			fewest = min(fewest, len(p.Replicas))
+		}
+	}
+	return (fewest - 1) / 2
 }
 
 // WriteLogs writes the node's replicas and its term store to its data directory.

@@ -120,6 +120,7 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 	case r.Ask:
 		answer.Led, answer.Rebuilds = j.leader() != raft.NoNode, answer.Obstacle == ""
 		answer.Registered = answer.Registered || j.lastSaved().Peers[r.Node] != "" // the image may be empty yet
+		answer.Registered = answer.Registered || awaitsRestore(image, r.Node)
 		return answer, nil
 	case r.Unasked && !j.serving():
 		return joinAnswer{}, errors.New("this node is starting") // its image may lack an obstacle

@@ -99,6 +99,8 @@ func (j *joins) obstacle(image *cluster.Image, r joinRequest) string {
 	switch b, registered := image.Brokers[r.Node]; {
 	case image.Unregistered[r.Node] && held == 0:
 		return "it was removed from the cluster"
+	case awaitsRestore(image, r.Node) && thin > 0:
+		return "only `balsa restore` brings back its " + human.Plural(thin, "partition") + " with one or two replicas"
 	case !registered: // it is new, or a recovery has shut its directory out
 		return ""
 	case b.PeerAddress != r.PeerAddress:
@@ -109,6 +111,21 @@ func (j *joins) obstacle(image *cluster.Image, r joinRequest) string {
 		return "the others have no majority in sync for " + human.Plural(degraded, "partition") + " at present"
 	}
 	return ""
+}
+
+// awaitsRestore reports whether a node has replicas of a topic, although it has never registered. Only
+// a restore assigns those. Such a node must not begin their groups empty.
+func awaitsRestore(image *cluster.Image, node raft.NodeID) bool {
+	if _, registered := image.Brokers[node]; registered || image.Unregistered[node] {
+		return false
+	}
+	holds := func(p cluster.Partition) bool { return slices.Contains(p.Original(), node) }
+	for _, t := range image.Topics {
+		if !t.Internal() && slices.ContainsFunc(t.Partitions, holds) {
+			return true
+		}
+	}
+	return false
 }
 
 // Obstacle returns the reason why this node waits for an operator before it joins, or "".

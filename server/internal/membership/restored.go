@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,15 +48,33 @@ func isUsed(fsys vfs.FS, path string) bool {
 	return len(names) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist)
 }
 
-// FinishRestore makes a restored data directory that of a node of a cluster.
-func FinishRestore(fsys vfs.FS, dir string, node raft.NodeID, clusterID string) error {
-	if err := writeIdentity(fsys, dir, identity{Version: identityVersion, NodeID: node, ClusterID: clusterID}); err != nil {
+// FinishRestore makes a restored data directory that of a node of a cluster. announce says that its
+// first start must be announced, see Node.FirstStart.
+func FinishRestore(fsys vfs.FS, dir string, node raft.NodeID, clusterID string, announce bool) error {
+	id := identity{Version: identityVersion, NodeID: node, ClusterID: clusterID}
+	if announce {
+		id.Restored = rand.Text()
+	}
+	if err := writeIdentity(fsys, dir, id); err != nil {
 		return err
 	}
 	if err := fsys.Remove(filepath.Join(dir, unfinishedFile)); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)
+}
+
+// FirstStart calls announce if the data directory is restored and has never run. After a crash it
+// calls it again, with the same token. It must return before the node opens a replica.
+func (n *Node) FirstStart(announce func(cluster, token string) error) error {
+	if n.identity.Restored == "" {
+		return nil
+	}
+	if err := announce(n.identity.ClusterID, n.identity.Restored); err != nil {
+		return err
+	}
+	n.identity.Restored = ""
+	return writeIdentity(n.fs, n.settings.DataDir, n.identity)
 }
 
 func checkRestored(fsys vfs.FS, dir string) error {

@@ -10,32 +10,33 @@ import (
 	"balsa/server"
 )
 
-// isNeedless reports whether --if-needed skips the restore, and prints why.
-func (c *RestoreCmd) isNeedless(ctx context.Context, std *cli.Streams) (bool, error) {
-	if !c.IfNeeded {
-		return false, nil
-	}
-	if c.Running {
-		return false, cli.Usagef("leave it out, or leave --running out", "--if-needed is for a node of a new cluster")
-	}
-	settings, place, err := c.settings(map[string]string{
-		"data-dir": c.DataDir, "node-id": c.NodeID, "peers": c.Peers, "archive": c.Archive,
-	})
+// restoreIfNeeded is Run with --if-needed.
+func (c *RestoreCmd) restoreIfNeeded(ctx context.Context, std *cli.Streams) error {
+	settings, place, err := c.settings(c.nodeFlags())
 	if err != nil {
-		return false, err
+		return err
 	}
 	from := c.config(&place)
 	from.KeyFile = "" // the old key may be gone by now
 	source, err := store.Open(from)
 	if err != nil {
-		return false, err
+		return err
 	}
 	whyNot, err := server.RestoreNeededOn(ctx, platform.OS(), settings, source.Location)
 	if err != nil {
-		return false, explainNode(err, source.Location)
+		return explainNode(err, source.Location)
 	}
-	if whyNot != "" {
-		fmt.Fprintf(std.Out, "restored nothing: %s\n", whyNot)
+	if whyNot == "" {
+		failed := c.restore(ctx, std)
+		if failed == nil || ctx.Err() != nil {
+			return failed
+		}
+		if joins, _ := server.JoinIfSpareOn(ctx, platform.OS(), settings); !joins {
+			return failed
+		}
+		cli.Warnf(std, "%v", failed)
+		whyNot = "the other nodes have all records, so this node will join its peers"
 	}
-	return whyNot != "", nil
+	fmt.Fprintf(std.Out, "restored nothing: %s\n", whyNot)
+	return nil
 }

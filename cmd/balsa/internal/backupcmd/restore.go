@@ -23,7 +23,7 @@ type RestoreCmd struct {
 	Topics  []string `placeholder:"NAME" help:"Only these topics, comma separated."`
 	Partial bool     `help:"Restore what is left if the backup has lost something."`
 
-	IfNeeded bool `group:"A node of a new cluster" help:"For a script that runs before each start: a node with data stays as it is, and an empty one joins if the new cluster has already run."`
+	IfNeeded bool `group:"A node of a new cluster" help:"Before each start: keep data; a node that has run joins."`
 
 	IgnoreSpace bool `group:"A node of a new cluster" help:"Write even if the disk seems too small."`
 
@@ -54,16 +54,25 @@ needs the store's credentials and the key too.
 
 // Run restores a node, or topics.
 func (c *RestoreCmd) Run(ctx context.Context, std *cli.Streams) error {
-	if skip, err := c.isNeedless(ctx, std); skip || err != nil {
-		return err
-	}
 	if err := c.checkFlags(); err != nil {
 		return err
 	}
-	source, settings, err := c.open(map[string]string{
+	if c.IfNeeded {
+		return c.restoreIfNeeded(ctx, std)
+	}
+	return c.restore(ctx, std)
+}
+
+// nodeFlags returns the flags that are settings of the server.
+func (c *RestoreCmd) nodeFlags() map[string]string {
+	return map[string]string{
 		"data-dir": c.DataDir, "node-id": c.NodeID, "peers": c.Peers, "archive": c.Archive,
 		"archive-after": c.ArchiveAfter,
-	})
+	}
+}
+
+func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
+	source, settings, err := c.open(c.nodeFlags())
 	if err != nil {
 		return err
 	}
@@ -98,14 +107,21 @@ func (c *RestoreCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	point := backup.FormatTime(plan.Point)
 	fmt.Fprintf(std.Out, "restored node %d of cluster %s into %s: %s, as of %s\n", settings.NodeID, id, settings.DataDir, contents(plan), point)
-	if len(settings.Peers) > 1 {
-		fmt.Fprintf(std.Out, "restore the other nodes with --at %s: each must show the same cluster. Then start the servers\n", point)
+	switch {
+	case c.At == "" && request.At != backup.Latest:
+		fmt.Fprintf(std.Out, "that is the time of the first restore with %s\n", settings.ArchiveLocation)
+	case len(settings.Peers) > 1 && settings.ArchiveLocation != "":
+		fmt.Fprintln(std.Out, "restore the other nodes without --at: they take this time from the new archive")
+	case len(settings.Peers) > 1:
+		fmt.Fprintf(std.Out, "restore the other nodes with --at %s: each must show the same cluster\n", point)
 	}
 	return nil
 }
 
 func (c *RestoreCmd) checkFlags() error {
 	switch {
+	case c.Running && c.IfNeeded:
+		return cli.Usagef("leave it out, or leave --running out", "--if-needed is for a node of a new cluster")
 	case c.Running && len(c.Topics) == 0:
 		return cli.Usagef("`balsa backup list` shows the topics", "--running needs --topics")
 	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive+c.ArchiveAfter != "":
