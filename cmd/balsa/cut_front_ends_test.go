@@ -33,7 +33,10 @@ type cutStep func(*cutNode) error
 // byCommand runs a command line. A repeat has the flags of onRepeat, too.
 func byCommand(line string, onRepeat ...string) cutStep {
 	return func(n *cutNode) error {
-		args := strings.Fields(line + " --profile none --timeout 1s --brokers " + cutKafka)
+		args := strings.Fields(line + " --profile none --brokers " + cutKafka)
+		if !strings.Contains(line, "--timeout") {
+			args = append(args, "--timeout=1s")
+		}
 		if n.repeated {
 			args = append(args, onRepeat...)
 		}

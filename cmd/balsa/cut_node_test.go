@@ -43,10 +43,11 @@ type cutNode struct {
 	root      *queue.Queues
 	admin     *operator.Cluster
 	session   string // the console's cookie
+	archive   string // empty: there is no backup
 	repeated  bool   // the operation runs again after a cut
 }
 
-func startCutNode(t *testing.T, console bool) *cutNode {
+func startCutNode(t *testing.T, console, backup bool) *cutNode {
 	t.Helper()
 	n := &cutNode{T: t, ctx: t.Context(), listeners: map[string]*pipeListener{}}
 	c := config.Default()
@@ -55,6 +56,10 @@ func startCutNode(t *testing.T, console bool) *cutNode {
 		c.AdminListen = config.NoAddress
 	}
 	c.DataDir, c.Authorize, c.SuperUsers = t.TempDir(), true, []string{"User:root"}
+	if c.Backup = backup; backup {
+		n.archive = t.TempDir()
+		c.ArchiveLocation = n.archive
+	}
 	n.must(os.Mkdir(filepath.Join(c.DataDir, "metadata"), 0o700)) // bbolt needs a real folder
 	var err error
 	n.server, err = server.NewOn(platform.Platform{

@@ -233,6 +233,13 @@ func cutOperations() []cutOperation {
 			name: "command import rabbitmq", partial: true,
 			run: byCommand("import rabbitmq testdata/cut_definitions.json"),
 		},
+		{
+			name: "command restore", given: cutSteps(declared, withBackup, byAMQP(remove), withBackup),
+			partial: true, done: "exists",
+			run: func(n *cutNode) error {
+				return byCommand("restore --running --topics jobs --timeout 10s --from " + n.archive)(n)
+			},
+		},
 
 		{name: "console new queue", done: "exists", run: byConsole("/new/queue", "name=jobs&letters=on&visibility=2m")},
 		{
@@ -384,6 +391,11 @@ func withDeadLetters(n *cutNode) error {
 	n.send("jobs", "dead-1", "dead-2")
 	n.work("jobs", map[string]queue.Kind{"dead-1": queue.Reject, "dead-2": queue.Reject})
 	time.Sleep(time.Second) // the node writes them in the background
+	return nil
+}
+
+func withBackup(*cutNode) error {
+	time.Sleep(15 * time.Second) // on the simulated clock
 	return nil
 }
 

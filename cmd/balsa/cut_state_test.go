@@ -56,7 +56,7 @@ func (n *cutNode) state() cutState {
 		}
 		add("topic", name, "")
 		add("partitions", name, "", len(topic.Partitions))
-		for key, value := range topic.Configs {
+		for key, value := range topic.OwnConfigs() {
 			if key == sqs.ConfigExtras {
 				if value = configHistory.ReplaceAllString(value, ""); value == "{}" {
 					continue

@@ -87,7 +87,7 @@ type cutCheck struct {
 
 // useNode starts a node, and runs trials until one changes it.
 func (c *cutCheck) useNode(t *testing.T) {
-	n := startCutNode(t, strings.HasPrefix(c.name, "console"))
+	n := startCutNode(t, strings.HasPrefix(c.name, "console"), strings.Contains(c.name, "restore"))
 	if c.given != nil {
 		n.must(c.given(n))
 	}

@@ -98,6 +98,6 @@ func TestRestoreOfRouting(t *testing.T) {
 
 	b.do("queue delete shop--billing --yes")
 	b.awaitBackup()
-	b.restore("--topics shop--billing", cli.ExitOK, "without the declaration of queue 'billing' in vhost 'shop'",
-		"without its binding to exchange 'orders' in vhost 'shop' (key '*.paid'")
+	b.restore("--topics shop--billing", cli.ExitOK, "restored the declaration of queue 'billing' in vhost 'shop'")
+	b.says("", "queue describe shop--billing", "waiting 1", `policy: x-dead-letter-exchange="failed"`, "*.paid")
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/routing"
 	"balsa/server/acl"
 	"balsa/server/internal/owner"
 )
@@ -28,6 +29,16 @@ func (img *Image) RouteOwner(now *Image, group, topic string) PastOwner {
 func (img *Image) ScheduleOwner(now *Image, queue, name string) PastOwner {
 	o, owned := img.Owners[queue][owner.OfSchedule(name)]
 	return PastOwner{o.User, owned && !img.stillMay(now, o, kmsg.ACLOperationWrite, queue)}
+}
+
+// LinkOwner is RouteOwner for a binding, an alternate exchange or a dead-letter exchange.
+func (img *Image) LinkOwner(now *Image, l routing.Link) PastOwner {
+	may := func(of routing.Owner) bool {
+		o := owner.Owner{User: of.User, Host: of.Host, Super: of.Super, Deleted: of.Deleted}
+		return of != routing.Owner{} && img.stillMay(now, o, kmsg.ACLOperationRead, l.From.Topic()) &&
+			(l.To.Name == "" || img.stillMay(now, o, kmsg.ACLOperationWrite, l.To.Topic()))
+	}
+	return PastOwner{l.Owner.User, l.Owner != routing.Owner{} && !may(l.Owner) && !may(l.Previous)}
 }
 
 // stillMay counts only rights that an ACL gives, because an image lacks the brokers' settings.

@@ -61,7 +61,10 @@ func (r *Resolver) Routing(img *Image) routing.State {
 		}
 		return names
 	}
-	return routing.State{Topology: img.Routing, Version: img.Version, Kind: kind, Config: config, Denied: denied}
+	restored := func(topic string) bool { return img.TopicsByName[topic].Configs[ConfigRestore] != "" }
+	return routing.State{
+		Topology: img.Routing, Version: img.Version, Kind: kind, Config: config, Denied: denied, Restored: restored,
+	}
 }
 
 // alterRouting answers the routing.Operations of a request. The handler has checked their rights.
@@ -114,7 +117,11 @@ func (d *Decider) carryOut(c *creation, op routing.Operation, plan routing.Plan)
 			return nil, f
 		}
 		if q, ok := change.Entry.(*routing.Queue); ok && !change.Removed {
-			more, f := d.configureQueue(c, q)
+			before := c.img.Routing.Queue(q.Name.Topic())
+			if op.Verb == routing.Restore {
+				before = op.Entry.(*routing.Queue)
+			}
+			more, f := d.configureQueue(c, q, before)
 			if f != nil {
 				return nil, f
 			}
@@ -124,12 +131,13 @@ func (d *Decider) carryOut(c *creation, op routing.Operation, plan routing.Plan)
 	return append(records, routingRecords(plan.Changes)...), nil
 }
 
-// configureQueue returns the records that give a declared queue its topic and its configs.
-func (d *Decider) configureQueue(c *creation, q *routing.Queue) (records []Record, f *failure) {
+// configureQueue returns the records that give a declared queue its topic and its configs. before is
+// the declaration that the topic follows so far, or nil.
+func (d *Decider) configureQueue(c *creation, q, before *routing.Queue) (records []Record, f *failure) {
 	name := q.Name.Topic()
 	topic, group := q.Configs()
 	var oldTopic, oldGroup map[string]string
-	if before := c.img.Routing.Queue(name); before != nil {
+	if before != nil {
 		oldTopic, oldGroup = before.Configs()
 		if before.Quorum() && len(before.Policy) > 0 && before.Applied.IsZero() && !q.Applied.IsZero() {
 			oldTopic[queueing.ConfigOverflow] = "unknown" // release 0.4 preferred the argument to the policy

@@ -33,6 +33,9 @@ const (
 	Expire
 	// Adopt makes the user the only owner of an entry, unless that has changed since it was read.
 	Adopt
+	// Restore gives a topic that came from a backup the declaration that it had there. Its configs came
+	// with it, so they change only as far as the policies have.
+	Restore
 )
 
 // Operation is a request to change the topology.
@@ -60,6 +63,8 @@ type State struct {
 	Version uint64
 	// Config returns a config of a queue's topic, or of the group with its name. It may be nil.
 	Config func(topic, name string) string
+	// Restored says whether a topic came from a backup. It may be nil.
+	Restored func(topic string) bool
 	// Denied returns the names with a prefix for which an ACL denies something. It may be nil.
 	Denied func(prefix string) []string
 	// Matching sums up the time that the operations of one request spend on patterns. It may be nil.
@@ -90,6 +95,9 @@ func (s State) Decide(op Operation) (Plan, *amqp.Error) {
 	if op.Verb == Adopt {
 		err = p.adopt()
 		return p.Plan, err
+	}
+	if _, isQueue := op.Entry.(*Queue); op.Verb == Restore && !isQueue {
+		return p.Plan, failed("only a queue can be restored")
 	}
 	switch e := op.Entry.(type) {
 	case *Exchange:
@@ -254,6 +262,8 @@ func (p *planner) queue(q *Queue) *amqp.Error {
 	topic := q.Name.Topic()
 	current := p.Queue(topic)
 	switch p.Verb {
+	case Restore:
+		return p.restoreQueue(q, current)
 	case Use:
 		p.use(current)
 	case Expire:

@@ -58,7 +58,7 @@ func (o *Operations) Fields(f *wire.Fields) {
 	}
 	for i := range *o {
 		op := &(*o)[i]
-		if wire.Byte(f, &op.Verb); op.Verb > Adopt {
+		if wire.Byte(f, &op.Verb); op.Verb > Restore {
 			f.Fail(fmt.Errorf("unknown verb %d", op.Verb))
 		}
 		EntryFields(f, &op.Entry)

@@ -83,6 +83,9 @@ func (r Right) String() string {
 // decide, with the user as the entry's owner. Programs declare everything that they use, so a user
 // who may see an existing entry may declare it again.
 func (s State) Authorize(op Operation, user Rights, by Owner) (Operation, *amqp.Error) {
+	if op.Verb == Restore && op.Entry.owner().Deleted { // the route stays dormant
+		by.Super, by.Deleted = false, true
+	}
 	op.Entry = op.Entry.withOwner(by)
 	if p, ok := op.Entry.(*Policy); ok {
 		return op, s.authorizePolicy(p, op.Verb, user)
@@ -113,7 +116,7 @@ func neededFor(op Operation) (needed []Right) {
 		switch {
 		case op.Verb.deletes():
 			return []Right{May(kmsg.ACLOperationDelete, n)}
-		case op.Verb == SetPolicy || op.Verb == Adopt:
+		case op.Verb == SetPolicy || op.Verb == Adopt || op.Verb == Restore:
 			return []Right{May(kmsg.ACLOperationCreate, n), May(kmsg.ACLOperationAlterConfigs, n)}
 		}
 		return []Right{May(kmsg.ACLOperationCreate, n)}

@@ -21,6 +21,7 @@ type RestoreCmd struct {
 	Source
 	Moment
 	Topics  []string `placeholder:"NAME" help:"Only these topics, comma separated."`
+	VHost   string   `name:"vhost" placeholder:"NAME" help:"Virtual host of AMQP; name its queues as its clients do."`
 	Partial bool     `help:"Restore what is left if the backup has lost something."`
 
 	IfNeeded bool `group:"A node of a new cluster" help:"Before each start: keep data; a node that has run joins."`
@@ -76,8 +77,11 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	request := &backup.Request{Source: source, Topics: c.Topics, Partial: c.Partial, Progress: new(atomic.Int64)}
+	request := &backup.Request{Source: source, Partial: c.Partial, Progress: new(atomic.Int64)}
 	request.IgnoreSpace = c.IgnoreSpace
+	for _, name := range c.Topics {
+		request.Topics = append(request.Topics, c.topicOf(name))
+	}
 	if request.At, err = c.millis(); err != nil {
 		return err
 	}
@@ -127,6 +131,8 @@ func (c *RestoreCmd) checkFlags() error {
 	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive+c.ArchiveAfter != "":
 		return cli.Usagef("leave them out, or leave --running out",
 			"--data-dir, --node-id, --peers, --archive and --archive-after describe a new cluster")
+	case c.VHost != "" && len(c.Topics) == 0:
+		return cli.Usagef("", "--vhost needs --topics")
 	case len(c.TopicConfig) > 0 && !c.Running:
 		return cli.Usagef("", "--topic-config needs --running")
 	case c.Rename != "" && (!c.Running || len(c.Topics) != 1):

@@ -282,15 +282,18 @@ func (r *topicRestore) groupConfigs(ctx context.Context, group string) (map[stri
 
 // alterGroup sets configs of a group. An empty value removes one.
 func (r *topicRestore) alterGroup(ctx context.Context, group string, changes map[string]string, onlyCheck bool) error {
+	return r.alterConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, group, changes, onlyCheck)
+}
+
+func (r *topicRestore) alterConfigs(
+	ctx context.Context, kind kmsg.ConfigResourceType, of string, changes map[string]string, onlyCheck bool,
+) error {
 	if len(changes) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	resource := kmsg.IncrementalAlterConfigsRequestResource{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig,
-		ResourceName: group,
-	}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: of}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete}
 		if value := changes[name]; value != "" {

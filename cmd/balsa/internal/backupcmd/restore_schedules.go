@@ -28,7 +28,7 @@ func (r *topicRestore) planSchedules(ctx context.Context, w *wanted) error {
 	}
 	for _, config := range slices.Sorted(maps.Keys(configs)) {
 		name, ok := strings.CutPrefix(config, schedule.ConfigPrefix)
-		if !ok {
+		if !ok || w.resumed && w.name == w.old.Name && original[config] != "" {
 			continue
 		}
 		s, err := schedule.Read(configs[config])

@@ -17,6 +17,7 @@ import (
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
+	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
 )
@@ -48,6 +49,7 @@ type wanted struct {
 	configs map[string]string // of the new topic
 
 	// Set by checkAll.
+	resumed   bool              // an interrupted command has created the topic
 	effective map[string]string // configs with the brokers' defaults
 	contents  *topicContents
 	groups    []*restoredGroup
@@ -103,11 +105,11 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 				"and copy the topic with `balsa topic export` and `import`",
 			"this is the backup of cluster %s, not of the cluster that answers", r.latest.ClusterID)
 	}
-	found, err := r.reader.Candidates(ctx, r.Topics, min(from, r.request.At), to)
+	found, err := r.reader.Candidates(ctx, r.request.Topics, min(from, r.request.At), to)
 	if err != nil {
 		return err
 	}
-	for _, name := range r.Topics {
+	for _, name := range r.request.Topics {
 		if r.restores(name) != nil {
 			continue
 		}
@@ -116,8 +118,8 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 			return err
 		}
 		// The point is not rounded down to an object: that would hide the loss of the last rounds.
-		w := &wanted{name: cmp.Or(r.Rename, name), point: min(r.request.At, c.Last), ending: !c.exists &&
-			r.request.At >= c.Last}
+		w := &wanted{name: cmp.Or(r.topicOf(r.Rename), name), point: min(r.request.At, c.Last)}
+		w.ending = !c.exists && r.request.At >= c.Last
 		version, err := r.reader.Version(ctx, w.point)
 		if err != nil {
 			return err
@@ -180,7 +182,8 @@ func (r *topicRestore) topicID(ctx context.Context, name string) (cluster.TopicI
 // dead-letter queues that were deleted with the queues.
 func (r *topicRestore) checkAll(ctx context.Context) error {
 	for _, w := range r.topics { // the quick checks come first
-		if err := r.create(ctx, w, true); err != nil {
+		err := r.create(ctx, w, true)
+		if w.resumed = errors.Is(err, kerr.TopicAlreadyExists) && r.isUnfinished(ctx, w); err != nil && !w.resumed {
 			return err
 		}
 	}
@@ -196,7 +199,6 @@ func (r *topicRestore) checkAll(ctx context.Context) error {
 		}
 	}
 	for _, w := range r.topics {
-		w.warnOfRouting()
 		if err := r.planGroups(ctx, w); err != nil {
 			return err
 		}
@@ -253,8 +255,9 @@ func (r *topicRestore) carryOut(ctx context.Context) (failed error) {
 			restored = true
 			fmt.Fprintf(r.std.Out, "restored topic %s: %s, as of %s\n", w.name,
 				human.Plural(int64(len(w.old.Partitions)), "partition"), backup.FormatTime(cmp.Or(w.confirmed, w.point)))
-			err = r.subscribeGroups(ctx, w)
+			err = cmp.Or(r.subscribeGroups(ctx, w), r.restoreRouting(ctx, w))
 		} else {
+			w.warnOfRouting()
 			w.warnOfUnsubscribed(w.groups, "the command has ended early")
 		}
 		r.printWarnings(w)
@@ -281,12 +284,18 @@ func (r *topicRestore) printWarnings(w *wanted) {
 // order sets the rules of the groups, so that they hold for the first delivery. Then it creates the
 // topic, and the schedules.
 func (r *topicRestore) order(ctx context.Context, w *wanted) error {
-	r.printWarnings(w)
+	if r.printWarnings(w); w.resumed {
+		fmt.Fprintf(r.std.Err, "an earlier restore has created %s, so its records stay as they are\n", w.name)
+		w.ordered = time.Now()
+		r.createSchedules(ctx, w)
+		return nil
+	}
 	err := r.configureGroups(ctx, w)
 	if w.ordered = time.Now(); err == nil {
 		err = r.create(ctx, w, false)
 	}
 	if err == nil {
+		r.declareEarly(ctx, w)
 		r.createSchedules(ctx, w)
 	} else if _, refused := errors.AsType[*kerr.Error](err); refused { // otherwise the topic may exist
 		r.resetGroups(ctx, w)
@@ -294,12 +303,15 @@ func (r *topicRestore) order(ctx context.Context, w *wanted) error {
 	return err
 }
 
+func (r *topicRestore) restoreOrder(w *wanted) cluster.RestoreOrder {
+	return cluster.RestoreOrder{
+		Topic: w.old.ID, Point: w.point, Partitions: int32(len(w.old.Partitions)), Partial: r.Partial,
+	}
+}
+
 // create creates the topic with its configs, and with the order to fill it.
 func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) error {
-	order := cluster.RestoreOrder{
-		Topic: w.old.ID, Point: w.point, Partitions: int32(len(w.old.Partitions)),
-		Partial: r.Partial,
-	}
+	order := r.restoreOrder(w)
 	spec := operator.TopicSpec{
 		Partitions: order.Partitions, Replicas: int16(min(len(w.old.Partitions[0].Target()), len(r.brokers))),
 		Configs: map[string]*string{cluster.ConfigRestore: new(order.String())}, OnlyCheck: onlyCheck,
@@ -312,13 +324,21 @@ func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) er
 	created, err := r.operated.CreateTopic(ctx, spec, w.name)
 	switch w.effective = created.Configs; {
 	case errors.Is(err, kerr.TopicAlreadyExists):
-		err = cli.Failf("a restore overwrites nothing: restore beside it with --rename, or delete that topic", "%w",
-			existsError(w.name))
+		err = cli.Failf("a restore overwrites nothing: restore beside it with --rename NAME, or delete it with "+
+			w.deleteCommand(), "%w", existsError(w.name))
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		err = cli.Failf("a restore needs the rights Create on the topic and Alter on the cluster",
 			"restore topic %s: %w", w.name, err)
 	}
 	return err
+}
+
+// deleteCommand returns the command that deletes the new topic. A queue's groups must go with it.
+func (w *wanted) deleteCommand() string {
+	if isQueue(w.old) {
+		return "`balsa queue delete " + safetext.Arguments(w.name) + "`"
+	}
+	return "`balsa topic delete " + safetext.Arguments(w.name) + "`"
 }
 
 // existsError is the name of a topic that exists already.
