@@ -38,6 +38,8 @@ type Request struct {
 	Source *store.Opened
 	At     int64    // ms since 1970, or Latest
 	Topics []string // none: all
+	// KeepExpired names topics that come back with retention.ms=-1.
+	KeepExpired []string
 	// Partial restores the remaining records if the backup has lost something.
 	Partial bool
 	// IgnoreSpace writes even if the disk seems too small. Its file system may compress.
