@@ -43,10 +43,10 @@ volumeMounts: []
 initContainers: []
 
 # Fills empty volumes from a backup before the servers start. It needs a new, empty place as settings.archive. A pod
-# that has data, or whose cluster has already run, skips it. See docs/install.md.
+# that has data, or that has already run, skips it. See docs/install.md.
 restore:
   from: "" # the archive of the old cluster
-  at: "" # a fixed time, so that all pods take the same; default: the end of the backup
+  at: "" # a fixed time; default: the end of the backup, as the first pod finds it
   args: [] # more flags of `balsa restore`, such as --from-key-file=/keys/old.key
 
 resources:
