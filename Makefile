@@ -92,7 +92,7 @@ test: ## run the unit tests, the random ones with few seeds, and the binary once
 
 e2e: build ## run the end-to-end tests, the commands of the manual, and a program that embeds balsa
 	$(SUITE) -timeout $(TIMEOUT) -tags e2e -short -parallel 4 $(addprefix ./test/,e2e teams rules amqp acl conversation)
-	$(SUITE) -timeout $(TIMEOUT) -tags e2e -run '^TestCut' ./cmd/balsa
+	$(SUITE) -timeout $(TIMEOUT) -tags e2e -parallel 6 -run '^Test(Cut|Remedies|RestoreOfAMQP)' ./cmd/balsa
 	cd test/embedding && $(GOTEST) ./...
 
 long: build ## run the tests that make test and make e2e shorten, at full length

@@ -88,7 +88,7 @@ func restoreNode(
 	if err != nil {
 		return nil, "", err
 	}
-	node, err := archiver.PlanNodeRestore(ctx, at, plan, c)
+	node, err := archiver.PlanNodeRestore(ctx, at, plan, c, q.KeepExpired)
 	if err != nil {
 		return plan, "", err
 	}

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package main
 
 import (
@@ -19,8 +21,9 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 		broker.Settings(func(c *config.Config) { c.ArchiveLocation, c.Backup = b.archive, true }))
 	b.kafka = &kafka{T: t, brokers: cluster.Addresses()[0]}
 	connect := func(c *broker.Cluster, vhost string) *amqpclient.Conn {
-		address := strings.TrimPrefix(c.AMQP(), "amqp://")
-		return amqpclient.Connect(t, amqpclient.Options{Address: address, VHost: vhost, User: "guest", Password: "guest"})
+		return amqpclient.Connect(t, amqpclient.Options{
+			Address: strings.TrimPrefix(c.AMQP(), "amqp://"), VHost: vhost, User: "guest", Password: "guest",
+		})
 	}
 	declare := func(name, argument string, value any) *amqp.QueueDeclare {
 		return &amqp.QueueDeclare{Queue: name, Durable: true, Arguments: amqp.Table{}.With(argument, value)}
@@ -42,12 +45,14 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 		succeed(t, c.Publish(amqpclient.Message{Exchange: exchange, Key: key, Body: body}))
 	}
 
-	mail, urgent := declare("mail: out", "x-message-ttl", int32(3600_000)), declare("urgent", "x-max-priority", int32(5))
+	mail := declare("mail: out", "x-message-ttl", int32(3600_000))
+	urgent := declare("urgent", "x-max-priority", int32(5))
 	journal, taken := declare("journal", "x-queue-type", "stream"), declare("taken", "x-max-length", int32(9))
 	b.do("exchange create lasting --type direct", "exchange create changing --type direct",
 		"exchange create passing --type topic --auto-delete", `policy set limit ^mail {"max-length":7}`)
-	root.Do(mail, journal, taken, amqpclient.Bind("lasting", mail.Queue, "k"), amqpclient.Bind("passing", mail.Queue, "#"),
-		amqpclient.Bind("changing", mail.Queue, "a b"), amqpclient.Bind("lasting", "journal", "j"))
+	root.Do(mail, journal, taken, amqpclient.Bind("lasting", mail.Queue, "k"),
+		amqpclient.Bind("passing", mail.Queue, "#"), amqpclient.Bind("changing", mail.Queue, "a b"),
+		amqpclient.Bind("lasting", "journal", "j"))
 	shop.Do(urgent, amqpclient.Bind("amq.direct", "urgent", "u"))
 	publish(root, "lasting", "k", "old")
 	publish(root, "lasting", "j", "old")
@@ -60,7 +65,9 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 	expect(t, stdout, stderr, code, cli.ExitOK)
 	check(connect(broker.Start(t, broker.AMQP(), broker.Dir(dir)), "/"), mail, "old")
 
-	root.Do(&amqp.QueueDelete{Queue: mail.Queue}, &amqp.QueueDelete{Queue: "journal"}, &amqp.QueueDelete{Queue: "taken"})
+	for _, q := range []string{mail.Queue, "journal", "taken"} {
+		root.Do(&amqp.QueueDelete{Queue: q})
+	}
 	shop.Do(&amqp.QueueDelete{Queue: "urgent"})
 	root.Do(taken)
 	b.do("exchange delete changing", "exchange create changing --type fanout",

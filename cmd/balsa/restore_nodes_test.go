@@ -94,8 +94,8 @@ func (k *kafka) eventually(command string) {
 
 func (k *kafka) checkSorted(topic, want string) {
 	k.Helper()
-	if got := slices.Sorted(slices.Values(strings.Fields(k.must("", "consume", "--exit", topic)))); strings.Join(got,
-		" ") != want {
+	got := slices.Sorted(slices.Values(strings.Fields(k.must("", "consume", "--exit", topic))))
+	if strings.Join(got, " ") != want {
 		k.Errorf("%s has %q, want %q", topic, got, want)
 	}
 }
@@ -107,17 +107,39 @@ func succeed(t *testing.T, err error) {
 	}
 }
 
+// take returns the first group of a pattern in the output of a command.
+func take(t *testing.T, said, pattern string) string {
+	t.Helper()
+	found := regexp.MustCompile(pattern).FindStringSubmatch(said)
+	if found == nil {
+		t.Fatalf("the output has no %s:\n%s", pattern, said)
+	}
+	return found[1]
+}
+
+// follow runs the command in an output that begins with some words, as a shell would.
+func (k *kafka) follow(said, beginning string, more ...string) string {
+	k.Helper()
+	line := take(k.T, said, "`balsa ("+beginning+"[^`]*)`")
+	var args []string
+	for _, word := range regexp.MustCompile(`(?:'[^']*'|\S)+`).FindAllString(line, -1) {
+		args = append(args, strings.ReplaceAll(word, "'", ""))
+	}
+	return k.must("", append(args, more...)...)
+}
+
 var clusterAndTime = regexp.MustCompile(`of cluster (\S+) .* (as of \S+)`)
 
 func TestRestoreOfALateNode(t *testing.T) {
 	b := newBackedUp(t)
-	b.do("topic create t -p 3", "topic create gone -p 3")
+	b.do("topic create t -p 3", "topic create gone -p 3", "queue create jobs --no-dead-letters", "queue send jobs job")
 	for partition, value := range []string{"a", "b", "c"} {
 		b.must(value+"\n", "produce", "t", "--partition", fmt.Sprint(partition))
 	}
 	b.awaitBackup()
 	n := b.newNodes()
-	same := clusterAndTime.FindStringSubmatch(n.restore(5, "", cli.ExitOK))[1:]
+	said := n.restore(5, "", cli.ExitOK)
+	same := clusterAndTime.FindStringSubmatch(said)[1:]
 	b.must("later\n", "produce", "t")
 	b.awaitBackup()
 	n.restore(4, "--if-needed", cli.ExitOK, same...)
@@ -145,6 +167,10 @@ func TestRestoreOfALateNode(t *testing.T) {
 	n.must("", "cluster", "status", "--wait", "50s", "--nodes", "3")
 	n.checkSorted("t", "a b c")
 	n.checkSorted("fresh", "d")
+	for _, topic := range []string{"t", "jobs"} {
+		n.follow(strings.ReplaceAll(said, "NAME", topic), "topic reassign")
+	}
+	n.says("", "queue describe jobs", "3 replicas", "waiting 1")
 
 	// Node 5 has run, so no other restore of it may run. A copy of the archive knows that too.
 	stop()

@@ -1,28 +1,279 @@
+//go:build e2e
+
 package main
 
 import (
-	"regexp"
+	"fmt"
+	"os"
 	"strings"
+	"sync"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/broker"
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/server/config"
 )
 
-// take returns the first group of a pattern in the output of a command.
-func take(t *testing.T, said, pattern string) string {
-	t.Helper()
-	found := regexp.MustCompile(pattern).FindStringSubmatch(said)
-	if found == nil {
-		t.Fatalf("the output has no %s:\n%s", pattern, said)
-	}
-	return found[1]
+// subject is a stream or a queue with the record "a", for one row of TestRemedies.
+type subject struct {
+	*backedUp
+	kind, name string // the kind is the command: topic or queue
 }
 
-// follow runs the command in an output that begins with some words, as a shell would.
-func (k *kafka) follow(said, beginning string, more ...string) string {
-	k.Helper()
-	line := take(k.T, said, "`balsa ("+beginning+"[^`]*)`")
-	var args []string
-	for _, word := range regexp.MustCompile(`(?:'[^']*'|\S)+`).FindAllString(line, -1) {
-		args = append(args, strings.ReplaceAll(word, "'", ""))
+// add creates a topic of the subject's kind with one record.
+func (s subject) add(name, value string) {
+	s.Helper()
+	s.do(s.kind + " create " + name + map[string]string{"queue": " --no-dead-letters"}[s.kind])
+	s.produce(&kgo.Record{Topic: name, Value: []byte(value), Timestamp: time.Now()})
+}
+
+// has checks the records that a consumer or a worker gets.
+func (s subject) has(k *kafka, name, want string) {
+	s.Helper()
+	args := []string{"consume", name, "--exit"}
+	if s.kind == "queue" {
+		args = []string{"queue", "receive", name, "--wait", "30s", "--ack", "--format", "%v"}
 	}
-	return k.must("", append(args, more...)...)
+	if got := strings.TrimSpace(k.must("", args...)); got != want {
+		s.Errorf("%s has %q, want %q", name, got, want)
+	}
+}
+
+// node restores the subject as a new cluster, and returns the output and the directory for broker.Dir.
+func (s subject) node(flags string, code cli.ExitCode) (said, dir string) {
+	s.Helper()
+	dir = s.TempDir()
+	return s.offline(fmt.Sprintf("restore --topics %s --data-dir %s/1 %s", s.name, dir, flags), code), dir
+}
+
+func (s subject) running(flags string, code cli.ExitCode) string {
+	s.Helper()
+	return s.restore("--topics "+s.name+" "+flags, code)
+}
+
+func (s subject) remove() { s.do(s.kind + " delete --yes " + s.name) }
+
+func (s subject) recreate() { s.add(s.name, "b") }
+
+// remedy is a row of TestRemedies. A backup follows each of its steps but the last.
+type remedy struct {
+	name  string
+	only  string // the kind; empty: both
+	steps []func(subject)
+}
+
+func steps(all ...func(subject)) []func(subject) { return all }
+
+func remediesOfANode() []remedy {
+	return []remedy{
+		{name: "same archive", steps: steps(func(s subject) {
+			said, _ := s.node("--archive "+s.archive, cli.ExitUsage)
+			place := take(s.T, said, `such as (\S+),`)
+			_, dir := s.node("--archive "+place+" "+take(s.T, said, `with (--from \S+)`), cli.ExitOK)
+			settings := broker.Settings(func(c *config.Config) { c.ArchiveLocation = place })
+			s.has(newBalsa(s.T, broker.Dir(dir), settings), s.name, "a")
+		}), only: "queue"}, // both would take the same place
+		{name: "used directory", steps: steps(func(s subject) {
+			_, dir := s.node("", cli.ExitOK)
+			said, _ := s.node("--data-dir "+dir+"/1", cli.ExitUsage)
+			s.remove()
+			flags := strings.Replace(take(s.T, said, `use (--running --topics NAME)`), "NAME", s.name, 1)
+			s.restore(flags, cli.ExitOK)
+			s.has(s.kafka, s.name, "a")
+		})},
+		{name: "time of the first node", steps: steps(func(s subject) {
+			peers, archive := "--peers 1@a:1,2@b:1 ", "--archive "+s.TempDir()
+			first, _ := s.node(peers, cli.ExitOK)
+			shared, _ := s.node(peers+archive, cli.ExitOK)
+			s.awaitBackup()
+			said, _ := s.node(peers+"--node-id 2 "+take(s.T, first, `other nodes with (--at \S+):`), cli.ExitOK)
+			expect(s.T, said, "", 0, 0, take(s.T, first, `(of cluster \S+)`))
+			said, _ = s.node(peers+archive+" --node-id 2 --at 2100-01-01", cli.ExitFailed)
+			said, _ = s.node(peers+archive+" --node-id 2 "+take(s.T, said, `(--at \S+)\. `), cli.ExitOK)
+			expect(s.T, said, "", 0, 0, take(s.T, shared, `(of cluster \S+)`))
+		})},
+		{name: "namesake of a node", steps: steps(subject.remove, subject.recreate, func(s subject) {
+			said, _ := s.node("", cli.ExitOK)
+			_, dir := s.node(take(s.T, said, `(--at \S+) takes it`), cli.ExitOK)
+			s.has(newBalsa(s.T, broker.Dir(dir)), s.name, "a")
+		})},
+		{name: "other cluster", steps: steps(func(s subject) {
+			other := &backedUp{newBalsa(s.T), s.archive}
+			said := other.restore("--topics "+s.name, cli.ExitFailed, "without --running", "workers finish")
+			_, dir := s.node("", cli.ExitOK)
+			holder := newBalsa(s.T, broker.Dir(dir))
+			if s.kind == "topic" {
+				other.must(holder.follow(said, "topic export", s.name), "topic", "import", "-")
+				holder = other.kafka
+			}
+			s.has(holder, s.name, "a")
+		})},
+	}
+}
+
+func remediesOfATopic() []remedy {
+	return []remedy{
+		{name: "exists", steps: steps(subject.remove, subject.recreate, func(s subject) {
+			said := s.running("", cli.ExitFailed)
+			s.running(take(s.T, said, `(--rename) NAME`)+" beside-"+s.name, cli.ExitOK)
+			s.has(s.kafka, "beside-"+s.name, "a")
+			s.follow(said, s.kind+" delete", "--yes")
+			s.awaitBackup()
+			s.running(take(s.T, s.running("", cli.ExitFailed), `(?s).*(--at \S+) takes`), cli.ExitOK)
+			s.has(s.kafka, s.name, "a")
+		})},
+		{name: "offsets", only: "topic", steps: steps(subject.remove, func(s subject) {
+			said := strings.NewReplacer("GROUP", "readers", "TOPIC", s.name).Replace(s.running("", cli.ExitOK))
+			s.follow(said, "group reset-offsets")
+			s.says("", "group describe readers", s.name)
+		})},
+		{name: "schedule and subscription", only: "queue", steps: steps(func(s subject) {
+			s.do("topic create events", "queue subscribe --to events "+s.name)
+			s.must("", "schedule", "create", "nightly", "--queue", s.name, "--cron", "0 0 29 2 *", "report")
+		}, func(s subject) {
+			said := s.running("--rename twin", cli.ExitOK)
+			s.follow(said, "schedule resume")
+			s.follow(said, "queue subscribe")
+			s.says("", "schedule list --queue twin", "nightly", "!paused")
+			s.has(s.kafka, "twin", "a")
+			s.must("event\n", "produce", "events")
+			s.has(s.kafka, "twin", "event")
+		})},
+		{name: "dead letters", only: "queue", steps: steps(func(s subject) {
+			s.do("queue create failed --no-dead-letters", "queue alter --dead-letters failed "+s.name)
+		}, func(s subject) {
+			s.remove()
+			s.do("queue delete failed --yes")
+		}, func(s subject) {
+			letters := take(s.T, s.running("", cli.ExitOK), `dead-letter queue (\S+) .* restore it too`)
+			s.restore("--topics "+letters, cli.ExitOK)
+			receipt := s.do("queue receive --wait 30s --format %r " + s.name)
+			s.do("queue nack --reject " + receipt)
+			s.has(s.kafka, letters, "a")
+		})},
+	}
+}
+
+// each runs a function for both kinds, side by side, because they mostly wait for the backup.
+func (b *backedUp) each(wg *sync.WaitGroup, name, only string, run func(subject)) {
+	for _, kind := range []string{"topic", "queue"} {
+		if only != "" && only != kind {
+			continue
+		}
+		name := strings.ReplaceAll(name, " ", "-") + "-" + kind
+		wg.Go(func() {
+			b.Run(name, func(t *testing.T) {
+				run(subject{&backedUp{&kafka{T: t, brokers: b.brokers}, b.archive}, kind, name})
+			})
+		})
+	}
+}
+
+// TestRemedies takes each remedy from the output of a command, and follows it.
+func TestRemedies(t *testing.T) {
+	b := newBackedUp(t)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, row := range append(remediesOfANode(), remediesOfATopic()...) {
+		b.each(&wg, row.name, row.only, func(s subject) {
+			s.add(s.name, "a")
+			for _, step := range row.steps {
+				s.awaitBackup()
+				step(s)
+			}
+		})
+	}
+}
+
+// The records expire between the backup and the restore.
+func TestRemediesForExpiredRecords(t *testing.T) {
+	b := newBackedUp(t)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	b.each(&wg, "old", "", func(s subject) {
+		var at string
+		var expiry time.Time
+		for left := 10 * time.Second; !time.Now().Before(expiry); left *= 2 { // a slow machine needs longer
+			s.name += "x"
+			create := map[string]string{"topic": "-c retention.ms=", "queue": "--no-dead-letters --ttl "}
+			s.do(fmt.Sprint(s.kind, " create ", s.name, " ", create[s.kind], left))
+			expiry = time.Now().Add(left)
+			s.produce(&kgo.Record{Topic: s.name, Value: []byte("a"), Timestamp: time.Now()})
+			at = "--at " + s.awaitBackup().To.Format(time.RFC3339Nano)
+			s.remove()
+		}
+		<-time.After(time.Until(expiry))
+		s.awaitBackup()
+
+		said, dir := s.node(at, cli.ExitOK)
+		check := time.Millisecond
+		if s.kind == "queue" {
+			_, dir = s.node(at+" "+take(s.T, said, `with (--keep-expired \S+),`), cli.ExitOK)
+		} else if take(s.T, said, `--log-retention-check (\S+),`) == "1d" {
+			check = 24 * time.Hour
+		}
+		settings := broker.Settings(func(c *config.Config) { c.RetentionCheck = check })
+		restored := newBalsa(s.T, broker.Dir(dir), settings)
+		if s.kind == "topic" {
+			restored.follow(said, "topic alter")
+		}
+		s.has(restored, s.name, "a")
+
+		said = s.running("", cli.ExitOK)
+		s.awaitBackup()
+		s.follow(said, s.kind+" delete", "--yes")
+		s.running(take(s.T, said, `restore with (--at .*)`), cli.ExitOK)
+		s.has(s.kafka, s.name, "a")
+	})
+}
+
+// The store loses the round with the second record of both subjects.
+func TestRemediesForLosses(t *testing.T) {
+	b := newBackedUp(t)
+	subjects := []subject{{b, "topic", "stream"}, {b, "queue", "jobs"}}
+	for _, s := range subjects {
+		s.add(s.name, "a")
+	}
+	b.awaitBackup() // the snapshots
+	earlier := b.awaitBackup().To.Format(time.RFC3339Nano)
+	for _, value := range []string{"lost-record", "later"} {
+		b.must(value+"\n", "produce", "stream", "-z", "none")
+		b.must(value+"\n", "produce", "jobs", "-z", "none")
+		b.awaitBackup()
+	}
+	damaged := b.copyArchive()
+	for _, path := range objects(t, damaged.archive, "", "lost-record") {
+		succeed(t, os.Remove(path))
+	}
+	for _, s := range subjects {
+		s.backedUp = damaged
+		said, _ := s.node("", cli.ExitFailed)
+		verified := s.offline("backup verify --topics "+s.name, cli.ExitFailed)
+		for _, said := range []string{said, verified} {
+			for _, flags := range []string{take(t, said, `(--at)\b`) + " " + earlier, take(t, said, `(--partial)`)} {
+				_, dir := s.node(flags, cli.ExitOK)
+				s.has(newBalsa(t, broker.Dir(dir)), s.name, "a")
+			}
+		}
+	}
+
+	// The running cluster mends its own archive.
+	for _, path := range objects(t, b.archive, "", "lost-record") {
+		succeed(t, os.Remove(path))
+	}
+	b.follow(damaged.offline("backup verify", cli.ExitFailed), "backup snapshot")
+	b.awaitBackup()
+	_, dir := subjects[0].node("--topics jobs", cli.ExitOK)
+	restored := newBalsa(t, broker.Dir(dir))
+	restored.checkSorted("stream", "a later lost-record")
+	restored.says("", "queue describe jobs", "waiting 3")
+
+	// A copy refuses the archive of another cluster, and takes an empty place.
+	other := t.TempDir()
+	subjects[0].node("--archive "+other, cli.ExitOK)
+	b.offline("archive copy --to "+other, cli.ExitFailed, "choose an empty place")
+	b.offline("archive copy --to "+t.TempDir(), cli.ExitOK)
 }

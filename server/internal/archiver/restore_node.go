@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -39,8 +40,9 @@ type NodeRestore struct {
 }
 
 // PlanNodeRestore plans the restore of the node with these settings. It writes nothing.
+// keepExpired is backup.Request.KeepExpired.
 func PlanNodeRestore(
-	ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config,
+	ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config, keepExpired []string,
 ) (*NodeRestore, error) {
 	n := &NodeRestore{place: at, plan: plan, settings: settings, resolver: cluster.NewResolver(settings)}
 	if len(plan.Losses) > 0 && !at.Partial {
@@ -54,7 +56,16 @@ func PlanNodeRestore(
 		wanted[g.Topic.ID] = true
 	}
 	n.Image = restoredImage(plan.Image, func(t *cluster.Topic) bool { return wanted[t.ID] }, n.Nodes, at.Archive != nil)
-	if err := n.identify(ctx); err != nil {
+	for _, name := range keepExpired {
+		t := n.Image.TopicsByName[name]
+		if t == nil || t.Internal() {
+			return nil, fmt.Errorf("--keep-expired: %w of a topic %q in this restore", backup.ErrNoBackup, name)
+		}
+		configs := map[string]string{}
+		maps.Copy(configs, t.Configs)
+		t.Configs, configs["retention.ms"] = configs, "-1"
+	}
+	if err := n.identify(ctx, keepExpired); err != nil {
 		return nil, err
 	}
 	return n, n.checkArchive(ctx)
@@ -62,10 +73,13 @@ func PlanNodeRestore(
 
 // identify derives the cluster's id from everything that its logs depend on. Nodes that were
 // restored differently then refuse each other, instead of taking their logs for equal.
-func (n *NodeRestore) identify(ctx context.Context) error {
+func (n *NodeRestore) identify(ctx context.Context, keepExpired []string) error {
 	digest, err := n.plan.Digest(ctx)
 	sum := sha256.New()
 	fmt.Fprintln(sum, digest, n.plan.Point, n.Nodes, n.place.Archive != nil)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(keepExpired))) {
+		fmt.Fprintln(sum, name)
+	}
 	tiered := wereTiered(n.plan)
 	for _, g := range n.plan.Groups { // the settings count only where they decide about a segment
 		config := n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic])
@@ -101,7 +115,7 @@ func (n *NodeRestore) checkArchive(ctx context.Context) error {
 	case err != nil:
 		return err
 	case c.Cluster != n.Image.ClusterID:
-		return n.otherCluster(c.Cluster, "--at")
+		return n.otherCluster(c.Cluster, "its time as --at")
 	}
 	ran, err := lease.MayHaveRun(ctx, archive, n.settings.NodeID)
 	if ran && err == nil {
@@ -122,7 +136,7 @@ func (n *NodeRestore) checkOrigin(origin *lease.Origin) error {
 
 func (n *NodeRestore) otherCluster(id, at string) error {
 	return fmt.Errorf("%w: %s is the archive of cluster %s, and this restore makes cluster %s. If that is another "+
-		"node's restore, use its --topics, its settings and its %s. Otherwise choose an empty place",
+		"node's restore, use its flags, its settings and %s. Otherwise choose an empty place",
 		store.ErrSettings, n.place.Archive.Location, id, n.Image.ClusterID, at)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/human"
 	"balsa/internal/rules/queueing"
+	"balsa/internal/safetext"
 	"balsa/raft"
 	"balsa/server/cluster"
 )
@@ -88,10 +89,14 @@ func (n *NodeRestore) retentionWarnings() (warnings []string) {
 	byName := func(a, b *cluster.Topic) int { return strings.Compare(a.Name, b.Name) }
 	for _, t := range slices.SortedFunc(maps.Keys(expired), byName) {
 		retention := human.Words(time.Duration(n.config(t.ID).RetentionMs) * time.Millisecond)
+		remedy := "start the servers with --log-retention-check 1d, and run `balsa topic alter -c retention.ms=-1 " +
+			safetext.Arguments(t.Name) + "`"
+		if n.config(t.ID).CleanupAck { // a queue gives its messages up as soon as it has a leader
+			remedy = "restore all nodes with " + safetext.Flag("--keep-expired", t.Name) +
+				", into empty directories and with another, empty archive"
+		}
 		warnings = append(warnings, fmt.Sprintf("%s of topic %s on this node will not stay: its retention is %s. "+
-			"To keep them, "+
-			"start the servers with a long --log-retention-check, and raise retention.ms with `balsa topic alter`",
-			human.Plural(expired[t], "record"), t.Name, retention))
+			"To keep them, %s", human.Plural(expired[t], "record"), t.Name, retention, remedy))
 	}
 	return warnings
 }

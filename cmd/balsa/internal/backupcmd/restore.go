@@ -35,6 +35,8 @@ type RestoreCmd struct {
 
 	ArchiveAfter string `group:"A node of a new cluster" placeholder:"DURATION" help:"The server's setting of that name. Topics that were tiered stay so without it."`
 
+	KeepExpired []string `group:"A node of a new cluster" placeholder:"NAME" help:"Give these topics retention.ms=-1."`
+
 	Running            bool     `group:"A running cluster" help:"Bring --topics back into the running cluster whose backup this is."`
 	Rename             string   `group:"A running cluster" placeholder:"NAME" help:"Give the restored topic another name."`
 	TopicConfig        []string `group:"A running cluster" sep:"none" placeholder:"NAME=VALUE" help:"Give the restored topics another config, such as retention.ms=30d; may be repeated."`
@@ -81,6 +83,9 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 	request.IgnoreSpace = c.IgnoreSpace
 	for _, name := range c.Topics {
 		request.Topics = append(request.Topics, c.topicOf(name))
+	}
+	for _, name := range c.KeepExpired {
+		request.KeepExpired = append(request.KeepExpired, c.topicOf(name))
 	}
 	if request.At, err = c.millis(); err != nil {
 		return err
@@ -131,7 +136,9 @@ func (c *RestoreCmd) checkFlags() error {
 	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive+c.ArchiveAfter != "":
 		return cli.Usagef("leave them out, or leave --running out",
 			"--data-dir, --node-id, --peers, --archive and --archive-after describe a new cluster")
-	case c.VHost != "" && len(c.Topics) == 0:
+	case c.Running && len(c.KeepExpired) > 0:
+		return cli.Usagef("use --topic-config retention.ms=-1", "--keep-expired is for a node of a new cluster")
+	case c.VHost != "" && len(c.Topics)+len(c.KeepExpired) == 0:
 		return cli.Usagef("", "--vhost needs --topics")
 	case len(c.TopicConfig) > 0 && !c.Running:
 		return cli.Usagef("", "--topic-config needs --running")
@@ -153,7 +160,7 @@ func explainNode(err error, from string) error {
 	case errors.Is(err, server.ErrHasData), errors.Is(err, vfs.ErrLocked):
 		return cli.Usagef(
 			"a restore overwrites nothing: name an empty --data-dir. To bring topics back "+
-				"into a running cluster, add --running", "%w", err)
+				"into a running cluster, use --running --topics NAME in place of the node's flags", "%w", err)
 	case errors.Is(err, backup.ErrIncomplete):
 		return cli.Failf(partialHint, "%w", err)
 	}

@@ -107,11 +107,10 @@ func (r *topicRestore) checkNodes(ctx context.Context) error {
 // watch is the wait for one topic.
 type watch struct {
 	topic   string
+	hint    string // for a failure
 	ordered time.Time
 	blocked map[int32]time.Time // since when a node has an obstacle
 }
-
-const failedHint = "`balsa cluster status` shows whether the nodes go on. To begin again, delete the topic"
 
 // look judges the topic by the reports of the nodes that still have work. It returns done if all
 // partitions have leaders, and no missing replica can come. lacking then says why some are missing.
@@ -133,7 +132,7 @@ func (w *watch) look(
 		// soon.
 		if cause, age := r.failure(w.topic); cause != "" &&
 			(age <= now.Sub(w.ordered) || now.Sub(w.ordered) > obstacleTimeout) {
-			return false, nil, cli.Failf(failedHint, "node %d has failed to restore topic %s: %s", node, w.topic,
+			return false, nil, cli.Failf(w.hint, "node %d has failed to restore topic %s: %s", node, w.topic,
 				cause)
 		}
 		err := r.obstacle(reads)
@@ -144,7 +143,7 @@ func (w *watch) look(
 		case err == nil || now.Sub(w.blocked[node]) < obstacleTimeout:
 			done = false
 		case reads:
-			return false, nil, cli.Failf(failedHint, "node %d cannot restore topic %s: %w", node, w.topic, err)
+			return false, nil, cli.Failf(w.hint, "node %d cannot restore topic %s: %w", node, w.topic, err)
 		default:
 			lacking = fmt.Errorf("%s lacks its replicas on node %d for now: %w", w.topic, node, err)
 		}
@@ -155,6 +154,7 @@ func (w *watch) look(
 // await waits until each partition has a leader and all its replicas, or until a node fails.
 func (r *topicRestore) await(ctx context.Context, w *wanted) error {
 	watch := watch{topic: w.name, ordered: w.ordered, blocked: map[int32]time.Time{}}
+	watch.hint = "`balsa cluster status` shows whether the nodes go on. To begin again, run " + w.deleteCommand()
 	for seen, told := time.Now(), false; ; {
 		limited, cancel := context.WithTimeout(ctx, r.Timeout)
 		topic, err := r.operated.Topic(limited, w.name)

@@ -14,6 +14,7 @@ import (
 	"balsa/internal/archive/backup"
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/internal/safetext"
 	"balsa/server/acl"
 )
 
@@ -63,13 +64,16 @@ func (r *topicRestore) check(ctx context.Context, w *wanted) error {
 			human.Plural(int64(len(empty)), "partition"), w.old.Name, empty[0].Name())
 	}
 	if w.contents.expired > 0 {
+		// Without --at, the next restore would take this topic as it is then.
 		w.warnf("%s of %s will not stay: they are older than its retention of %s. To keep them, "+
-			"restore with --topic-config retention.ms=-1",
-			human.Plural(w.contents.expired, "record"), w.name, human.Words(retention))
+			"delete it with %s, and restore with --at %s --topic-config retention.ms=-1",
+			human.Plural(w.contents.expired, "record"), w.name, human.Words(retention), w.deleteCommand(),
+			backup.FormatTime(w.point))
 	}
 	if had := len(w.old.Partitions[0].Target()); had > len(r.brokers) {
 		w.warnf("%s gets %d of its %d replicas, because no more nodes are up: "+
-			"add them later with `balsa topic reassign`", w.name, len(r.brokers), had)
+			"add them later with `balsa topic reassign --replicas %d %s`",
+			w.name, len(r.brokers), had, had, safetext.Arguments(w.name))
 	}
 	r.checkACLs(w)
 	return nil

@@ -144,7 +144,8 @@ func (r *topicRestore) checkRoute(w *wanted, old string, g *restoredGroup) {
 	if !owner.Lapsed {
 		if r.isAnother(owner.User) {
 			w.warnf("the dead letters of group %s are now written with your rights. "+
-				"%s gets the group back with `balsa queue adopt`", g.name, owner.User)
+				"%s gets the group back with `balsa queue adopt %s %s`",
+				g.name, owner.User, safetext.Flag("--group", g.name), safetext.Arguments(w.name))
 		}
 		return
 	}

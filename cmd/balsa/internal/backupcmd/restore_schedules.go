@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/schedule"
+	"balsa/internal/safetext"
 )
 
 // planSchedules sets the schedules of a queue. A copy's schedules are paused while the original
@@ -36,6 +37,7 @@ func (r *topicRestore) planSchedules(ctx context.Context, w *wanted) error {
 			return fmt.Errorf("read schedule %s of %s: %w", name, w.old.Name, err)
 		}
 		owner := w.image.ScheduleOwner(r.latest, w.old.Name, name)
+		which := safetext.Flag("--queue", w.name) + " " + safetext.Arguments(name)
 		switch {
 		case owner.Lapsed:
 			s.Paused = true
@@ -44,11 +46,11 @@ func (r *topicRestore) planSchedules(ctx context.Context, w *wanted) error {
 				name, w.name, owner.User)
 		case !s.Paused && w.name != w.old.Name && original[config] != "":
 			s.Paused = true
-			w.warnf("schedule %s of %s is paused, because %s has it too: `balsa schedule resume` starts it", name,
-				w.name, w.old.Name)
+			w.warnf("schedule %s of %s is paused, because %s has it too: `balsa schedule resume %s` starts it",
+				name, w.name, w.old.Name, which)
 		case r.isAnother(owner.User):
-			w.warnf("schedule %s of %s now sends with your rights. %s gets it back with `balsa schedule adopt`", name,
-				w.name, owner.User)
+			w.warnf("schedule %s of %s now sends with your rights. %s gets it back with `balsa schedule adopt %s`",
+				name, w.name, owner.User, which)
 		}
 		w.schedules[name] = (&schedule.Stored{Definition: s.Definition, Paused: s.Paused}).String()
 	}

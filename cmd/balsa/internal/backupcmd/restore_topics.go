@@ -101,8 +101,8 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 	}
 	if clusterID == nil || *clusterID != r.latest.ClusterID {
 		return cli.Failf(
-			"restore a new cluster from it without --running, "+
-				"and copy the topic with `balsa topic export` and `import`",
+			"restore a new cluster from it without --running. Copy a stream from there with `balsa topic export` "+
+				"and `import`, and let a queue's workers finish its messages there",
 			"this is the backup of cluster %s, not of the cluster that answers", r.latest.ClusterID)
 	}
 	found, err := r.reader.Candidates(ctx, r.request.Topics, min(from, r.request.At), to)
@@ -248,11 +248,11 @@ func (r *topicRestore) carryOut(ctx context.Context) (failed error) {
 			break
 		}
 	}
-	restored := false
+	streams := false
 	for _, w := range r.topics {
 		err := r.await(ctx, w)
 		if err == nil {
-			restored = true
+			streams = streams || !isQueue(w.old)
 			fmt.Fprintf(r.std.Out, "restored topic %s: %s, as of %s\n", w.name,
 				human.Plural(int64(len(w.old.Partitions)), "partition"), backup.FormatTime(cmp.Or(w.confirmed, w.point)))
 			err = cmp.Or(r.subscribeGroups(ctx, w), r.restoreRouting(ctx, w))
@@ -267,9 +267,9 @@ func (r *topicRestore) carryOut(ctx context.Context) (failed error) {
 			cli.Warnf(r.std, "%v", err)
 		}
 	}
-	if restored {
+	if streams {
 		fmt.Fprintln(r.std.Err, "the offsets of consumer groups do not come back: "+
-			"set them with `balsa group reset-offsets`")
+			"set them with `balsa group reset-offsets GROUP --topic TOPIC --to-earliest --execute`, or --to-time")
 	}
 	return failed
 }
