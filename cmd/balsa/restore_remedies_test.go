@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -141,6 +142,19 @@ func remediesOfATopic() []remedy {
 			s.has(s.kafka, "twin", "a")
 			s.must("event\n", "produce", "events")
 			s.has(s.kafka, "twin", "event")
+		})},
+		{name: "interrupted", only: "queue", steps: steps(func(s subject) {
+			s.do("queue create --if-not-exists --no-dead-letters --group audit " + s.name)
+		}, subject.remove, func(s subject) {
+			ctx, interrupt := context.WithCancel(s.Context())
+			output, ended := background(ctx, "restore", "--running", "--from", s.archive, "--topics", s.name,
+				"--brokers", s.brokers)
+			s.eventually("topic describe " + s.name)
+			interrupt()
+			if <-ended; strings.Contains(output.String(), "is not subscribed") { // or it was faster
+				s.follow(output.String(), "queue create --if-not-exists --group audit")
+				s.says("", "queue describe "+s.name, "group audit")
+			}
 		})},
 		{name: "dead letters", only: "queue", steps: steps(func(s subject) {
 			s.do("queue create failed --no-dead-letters", "queue alter --dead-letters failed "+s.name)

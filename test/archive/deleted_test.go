@@ -83,7 +83,7 @@ func TestRenamedQueue(t *testing.T) {
 		s.balsa(append([]string{"queue", "receive", "jobs", "--ack"}, asAlice...)...)
 		s.awaitBackup()
 		s.awaitComplete()
-		restore := func(name string, want ...string) {
+		restore := func(name string, want ...string) string {
 			said, err := s.try(s.from("restore", "--running", "--brokers", s.Brokers[0], "--topics", "jobs",
 				"--rename", name)...)
 			for _, text := range want {
@@ -91,8 +91,12 @@ func TestRenamedQueue(t *testing.T) {
 					s.Fatalf("want %q: %v: %s", text, err, said)
 				}
 			}
+			return said
 		}
-		restore("copy", "User:alice gets the group back")
+		said := restore("copy", "User:alice gets the group back")
+		_, adopt, _ := strings.Cut(said, "group back with `balsa ")
+		adopt, _, _ = strings.Cut(adopt, "`")
+		s.balsa(append(strings.Fields(adopt), asAlice...)...)
 		for _, order := range []string{"1,2", "2", "3"} {
 			s.balsa("topic", "reassign", "copy", "--nodes", order)
 			s.Eventually("the group has only its open messages", waitTimeout, func(context.Context) error {
