@@ -127,8 +127,8 @@ func remediesOfATopic() []remedy {
 			s.has(s.kafka, s.name, "a")
 		})},
 		{name: "offsets", only: "topic", steps: steps(subject.remove, func(s subject) {
-			said := strings.NewReplacer("GROUP", "readers", "TOPIC", s.name).Replace(s.running("", cli.ExitOK))
-			s.follow(said, "group reset-offsets")
+			said := s.running("", cli.ExitOK)
+			s.follow(said, "group reset-offsets", "readers", "--topic", s.name, "--to-earliest", "--execute")
 			s.says("", "group describe readers", s.name)
 		})},
 		{name: "schedule and subscription", only: "queue", steps: steps(func(s subject) {

@@ -269,7 +269,7 @@ func (r *topicRestore) carryOut(ctx context.Context) (failed error) {
 	}
 	if streams {
 		fmt.Fprintln(r.std.Err, "the offsets of consumer groups do not come back: "+
-			"set them with `balsa group reset-offsets GROUP --topic TOPIC --to-earliest --execute`, or --to-time")
+			"set them with `balsa group reset-offsets`")
 	}
 	return failed
 }
