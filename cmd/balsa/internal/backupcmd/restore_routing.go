@@ -44,10 +44,12 @@ func (r *topicRestore) declaration(w *wanted) *routing.Queue {
 	if old == nil {
 		return nil
 	}
-	q, ok := *old, false
-	if q.Name, ok = r.nameIn(w, old.Name); !ok {
+	name, ok := r.nameIn(w, old.Name)
+	if !ok {
 		return nil
 	}
+	q := *old
+	q.Name = name
 	q.Owner = routing.Owner{Deleted: !routing.LinkedByPolicy(old) && r.hasLapsed(w, old)}
 	return &q
 }
