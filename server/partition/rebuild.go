@@ -72,6 +72,9 @@ func NewRebuild(dir string, options log.Options, topic cluster.TopicConfig) (*Re
 // before each Begin.
 func (r *Rebuild) Follow(v *Preview, archivedTo log.Offset) {
 	r.preview, r.from, r.sieve = v, max(v.Start(), archivedTo), v.sieve()
+	if v.replaced { // the state is the snapshot's, so it needs the internal entries at archivedTo
+		r.from = 0
+	}
 }
 
 // Begin implements backup.Sink.

@@ -32,9 +32,10 @@ type Preview struct {
 	entries     []raft.Entry // reused by Append
 	runs        []run
 	lastMarkers map[int64]log.Offset // by producer, in a queue
-	// limit is the last reclaimEntry with a limit. A leader sets the limit to 0 while a coordinator does
-	// not answer, as when the cluster fails. That brings no freed record back.
-	limit reclaimEntry
+	limit       reclaimEntry         // the last one; zero if a gap may hide a later one
+	// freed are the records that were finished when the limit fell to 0. A leader does that while a
+	// coordinator does not answer, as when the cluster fails. It brings no freed record back.
+	freed []log.OffsetRange
 	// replaced is set if applied entries were truncated. A machine cannot take them back, so the Rebuild
 	// then begins with the snapshot's state, and leaves nothing out.
 	replaced bool
@@ -99,9 +100,9 @@ func (v *Preview) Append(batches []batch.Batch) error {
 		}
 		if v.entries = append(v.entries, entryOf(index, &h, b)); h.Kind == batch.KindReclaim {
 			v.apply()
+			v.followLimit()
 		} else if h.Kind == batch.KindGap {
-			v.apply()
-			v.limit.To = 0 // the gap may hide a lower limit
+			v.limit, v.freed = reclaimEntry{}, nil
 		}
 	}
 	v.apply()
@@ -112,8 +113,14 @@ func (v *Preview) Append(batches []batch.Batch) error {
 func (v *Preview) apply() {
 	v.machine.Apply(v.entries)
 	clear(v.entries)
-	if v.entries = v.entries[:0]; v.machine.reclaim.To > 0 {
-		v.limit = v.machine.reclaim.reclaimEntry
+	v.entries = v.entries[:0]
+}
+
+// followLimit takes the limit that the machine has just applied.
+func (v *Preview) followLimit() {
+	old := v.limit
+	if v.limit = v.machine.reclaim.reclaimEntry; v.limit.To == 0 && old.To > 0 {
+		v.freed = v.machine.p.delivery.Finished(0, old.To, old.Dormant)
 	}
 }
 
@@ -158,11 +165,20 @@ func (v *Preview) result() (state []byte, covered log.Index) {
 func (v *Preview) reclaims() bool { return v.queue && !v.replaced && v.machine.reclaim.index > 0 }
 
 // finished returns the records that the replicas were allowed to free, as log.ReclaimArgs.Finished.
-func (v *Preview) finished(from, to log.Offset) []log.OffsetRange {
-	if to = min(to, v.limit.To); !v.reclaims() || from >= to {
+func (v *Preview) finished(from, to log.Offset) (ranges []log.OffsetRange) {
+	if !v.reclaims() {
 		return nil
 	}
-	return v.machine.p.delivery.Finished(from, to, v.limit.Dormant)
+	allowed := v.freed
+	if v.limit.To > 0 {
+		allowed = []log.OffsetRange{{First: 0, Last: v.limit.To - 1}}
+	}
+	for _, r := range allowed {
+		if first, next := max(from, r.First), min(to, r.Last+1); first < next {
+			ranges = append(ranges, v.machine.p.delivery.Finished(first, next, v.limit.Dormant)...)
+		}
+	}
+	return ranges
 }
 
 // sieve returns nil if no entry behind the log start can be left out.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -14,6 +15,7 @@ import (
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/owner"
 )
 
 // backedUpQueue is a queue, and a copy of all entries that its log has ever had.
@@ -161,6 +163,66 @@ func TestARestoreKeepsTheJobsThatAnyGroupNeeds(t *testing.T) {
 			t.Errorf("the consumer group finds %d records", n)
 		}
 	})
+}
+
+func TestARestoreKeepsTheJobsThatWereFinishedAfterTheLimitFell(t *testing.T) {
+	testBackedUpQueue(t, func(f *backedUpQueue) {
+		f.delayedJob()
+		f.pass(10, group)
+		f.pass(100)
+		f.work(0)
+		f.committed = 0 // by a new consumer group
+		f.work(0)
+		f.finish(group)
+		f.work(0)
+		f.restore(savedShares{})
+		if n := len(f.values(0)); n < 400 {
+			t.Errorf("the consumer group finds %d of its 400 records", n)
+		}
+	})
+}
+
+func TestARestoreKeepsTheJobsOfAGroupThatWokeAfterTheLimitFell(t *testing.T) {
+	testBackedUpQueue(t, func(f *backedUpQueue) {
+		var awake atomic.Bool
+		f.delayedJob()
+		f.must(f.partition().ShareInitialize(f.t.Context(), "slow", f.asked()))
+		f.manager.Verdict = func(_ *cluster.Image, group, _ string) owner.Verdict {
+			return owner.Verdict{Dormant: group == "slow" && !awake.Load()}
+		}
+		f.partition().configured.Add(1)
+		f.pass(10, group)
+		f.pass(100)
+		f.work(0)
+		f.committed = 0
+		f.work(0)
+		awake.Store(true)
+		f.partition().configured.Add(1)
+		f.work(0)
+		f.finish(group)
+		f.work(0)
+		f.restore(savedShares{})
+		if n := f.finish("slow"); n < 400 {
+			t.Errorf("the group gets %d of its 400 jobs", n)
+		}
+	})
+}
+
+func TestARestoreWithReplacedEntriesKeepsTheInternalOnesAfterTheArchive(t *testing.T) {
+	feed := func(s entrySink) error {
+		return errors.Join(s.Begin(21, 10, 1),
+			s.Append(stamped(10, 1, logStartEntry(7), records(t, -1, 0, 0, "a"), records(t, -1, 0, 0, "b"))),
+			s.Truncate(23), s.Append(stamped(11, 2, records(t, -1, 0, 0, "c"))))
+	}
+	v, err := NewPreview(t.Context(), PreviewConfig{Catalog: new(catalog.Catalog), Index: 20, Next: 10})
+	r, again := NewRebuild("/log", log.Options{FS: vfs.NewMem()}, cluster.TopicConfig{SegmentBytes: 1 << 20})
+	if err := errors.Join(err, again, feed(v)); err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if r.Follow(v, 10); feed(r) != nil || r.plog.FirstIndex() != 21 {
+		t.Errorf("the log begins with entry %d", r.plog.FirstIndex())
+	}
 }
 
 // stamped gives batches their offsets from one on, and an epoch.
