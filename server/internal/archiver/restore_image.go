@@ -32,6 +32,7 @@ func restoredImage(
 	image.Topics, image.TopicsByName, image.BrokerConfigs = empty.Topics, empty.TopicsByName, empty.BrokerConfigs
 	defaults := maps.Clone(old.BrokerConfigs[raft.NoNode])
 	delete(defaults, lease.PromoteConfig) // the orders were about the old archive
+	delete(defaults, lease.ConfirmConfig)
 	delete(defaults, lease.SnapshotConfig)
 	if len(defaults) > 0 {
 		image.BrokerConfigs[raft.NoNode] = defaults // the configs of single brokers belong to the old machines

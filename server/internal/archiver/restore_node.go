@@ -80,11 +80,11 @@ func (n *NodeRestore) identify(ctx context.Context, keepExpired []string) error 
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(keepExpired))) {
 		fmt.Fprintln(sum, name)
 	}
-	tiered := wereTiered(n.plan)
+	tiered := n.plan.WereTiered()
 	for _, g := range n.plan.Groups { // the settings count only where they decide about a segment
 		config := n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic])
 		fmt.Fprintln(sum, g.ID, n.place.Archive != nil && len(g.Catalog.Segments) > 0 &&
-			isTiered(&config, tiered[g.ID.Topic]))
+			backup.IsTiered(&config, tiered[g.ID.Topic]))
 	}
 	id := sum.Sum(nil)
 	id[0] &= 0x7f // the id's text must not begin with a dash

@@ -55,7 +55,7 @@ type restoredLogs struct {
 	options log.Options
 	all     []*rebuilt
 	byGroup map[*backup.Group]*rebuilt
-	tiered  map[cluster.TopicID]bool // see wereTiered
+	tiered  map[cluster.TopicID]bool // see backup.Plan.WereTiered
 	rename  string                   // the new name of the only topic; empty: all keep their names
 }
 
@@ -101,7 +101,7 @@ func (r *rebuilt) archivedTo() log.Offset {
 
 func newRestoredLogs(at RestoreSite, plan *backup.Plan, dir string) *restoredLogs {
 	return &restoredLogs{
-		RestoreSite: at, plan: plan, dir: dir, byGroup: map[*backup.Group]*rebuilt{}, tiered: wereTiered(plan),
+		RestoreSite: at, plan: plan, dir: dir, byGroup: map[*backup.Group]*rebuilt{}, tiered: plan.WereTiered(),
 		options: log.Options{FS: at.FS, Files: log.NewOpenFiles(restoreOpenFiles)},
 	}
 }
@@ -115,7 +115,7 @@ func (p *restoredLogs) add(
 		return nil
 	}
 	r := &rebuilt{from: from, id: id, voters: voters, config: config, checked: math.MaxInt64}
-	r.tiered = p.Archive != nil && isTiered(&config, p.tiered[from.Topic.ID])
+	r.tiered = p.Archive != nil && backup.IsTiered(&config, p.tiered[from.Topic.ID])
 	if config.CleanupDelete && config.RetentionMs >= 0 {
 		r.expiry = time.Now().UnixMilli() - config.RetentionMs
 	}
@@ -179,9 +179,10 @@ func (p *restoredLogs) preview(ctx context.Context) (err error) {
 	return err
 }
 
-// checkSpace fails only if the logs surely do not fit. It ignores a disk that cannot be measured.
+// checkSpace fails only if the logs surely do not fit. It ignores a disk that cannot be measured, and a
+// partial restore, which may lose objects that the first pass has not read.
 func (p *restoredLogs) checkSpace(context.Context) error {
-	if err := p.FS.MkdirAll(p.dir); err != nil || p.DiskUsage == nil {
+	if err := p.FS.MkdirAll(p.dir); err != nil || p.DiskUsage == nil || p.Partial {
 		return err
 	}
 	var least, about int64

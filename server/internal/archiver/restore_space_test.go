@@ -50,16 +50,19 @@ func testBackedUp(t *testing.T, configs []string, test func(*backedUp)) {
 		f.opened, _ = store.Wrap(n.Store, "") // without a key it cannot fail
 		claim, logger := lease.NewClaim(f.opened, "test", 1), slog.New(slog.DiscardHandler)
 		f.Must(claim.Write(t.Context(), f.opened))
+		never := func() bool { return false }
 		writer := backup.NewWriter(backup.Config{
 			Store: f.opened, Archive: claim.ID(), Timeline: backup.TimelineOf(claim), Node: 1, Lease: noLease{},
 			Retention: backup.Retention(24 * time.Hour), Leaders: n.Manager().Leaders, PlanCut: func(time.Time) {},
 			Metadata:      func(context.Context, bool) *cluster.Image { return n.Image },
 			IsTiered:      func(*cluster.Image, *cluster.Topic) bool { return len(configs) > 0 },
 			LacksSegments: func(raft.GroupID) bool { return false }, Health: n.Health, Logger: logger,
+			Idle: never,
 		})
 		tiering := tier.New(tier.Config{
 			Store: n.Store, Leaders: n.Manager().Leaders, Pace: timers.NewPacer(0), Health: n.Health, Logger: logger,
 			Keep: func(context.Context) (time.Duration, error) { return time.Hour, nil }, Suspect: writer.Suspect,
+			Idle: never, Holds: func() lease.Holds { return nil },
 		})
 		var running sync.WaitGroup
 		defer running.Wait()

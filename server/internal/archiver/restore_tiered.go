@@ -13,9 +13,6 @@ import (
 	"balsa/internal/archive/store"
 )
 
-// The rules about tiered topics are shared with `balsa backup verify`.
-var wereTiered, isTiered = (*backup.Plan).WereTiered, backup.IsTiered
-
 // takeEvicted adds the segments to the plan that the old replicas evicted after the snapshot. The
 // rounds have these records too. So a lost segment is no loss: the records from there on go to the disk.
 func (p *restoredLogs) takeEvicted(ctx context.Context) error {

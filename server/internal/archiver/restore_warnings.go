@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"balsa/internal/archive/backup"
 	"balsa/internal/human"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/safetext"
@@ -48,7 +49,7 @@ func (n *NodeRestore) tieringWarnings() (warnings []string) {
 	var bytes int64
 	for _, r := range n.logs.all {
 		config, name := n.config(r.id.Topic), r.from.Topic.Name
-		if !isTiered(&config, n.logs.tiered[r.id.Topic]) {
+		if !backup.IsTiered(&config, n.logs.tiered[r.id.Topic]) {
 			continue
 		}
 		hasSegments := len(r.from.Catalog.Segments) > 0

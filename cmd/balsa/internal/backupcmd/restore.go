@@ -20,9 +20,8 @@ import (
 type RestoreCmd struct {
 	Source
 	Moment
-	Topics  []string `placeholder:"NAME" help:"Only these topics, comma separated."`
-	VHost   string   `name:"vhost" placeholder:"NAME" help:"Virtual host of AMQP; name its queues as its clients do."`
-	Partial bool     `help:"Restore what is left if the backup has lost something."`
+	Selection
+	Partial bool `help:"Restore what is left if the backup has lost something."`
 
 	IfNeeded bool `group:"A node of a new cluster" help:"Before each start: keep data; a node that has run joins."`
 
@@ -79,13 +78,9 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	request := &backup.Request{Source: source, Partial: c.Partial, Progress: new(atomic.Int64)}
-	request.IgnoreSpace = c.IgnoreSpace
-	for _, name := range c.Topics {
-		request.Topics = append(request.Topics, c.topicOf(name))
-	}
-	for _, name := range c.KeepExpired {
-		request.KeepExpired = append(request.KeepExpired, c.topicOf(name))
+	request := &backup.Request{
+		Source: source, Topics: c.topicsOf(c.Topics), KeepExpired: c.topicsOf(c.KeepExpired), Partial: c.Partial,
+		IgnoreSpace: c.IgnoreSpace, Progress: new(atomic.Int64),
 	}
 	if request.At, err = c.millis(); err != nil {
 		return err
@@ -136,6 +131,9 @@ func (c *RestoreCmd) checkFlags() error {
 	case c.Running && c.DataDir+c.NodeID+c.Peers+c.Archive+c.ArchiveAfter != "":
 		return cli.Usagef("leave them out, or leave --running out",
 			"--data-dir, --node-id, --peers, --archive and --archive-after describe a new cluster")
+	case c.Running && c.IgnoreSpace:
+		return cli.Usagef("leave it out; with --partial the nodes do not check their space",
+			"--ignore-space is for a node of a new cluster")
 	case c.Running && len(c.KeepExpired) > 0:
 		return cli.Usagef("use --topic-config retention.ms=-1", "--keep-expired is for a node of a new cluster")
 	case c.VHost != "" && len(c.Topics)+len(c.KeepExpired) == 0:

@@ -20,14 +20,6 @@ import (
 // A topic's declaration and bindings need the topic, so they come after it. A repeated command adds
 // those that an interrupted one has left out.
 
-// topicOf returns the topic that a name on the command line means, as for `balsa queue`.
-func (c *RestoreCmd) topicOf(name string) string {
-	if name == "" || c.VHost == "" && routing.IsTopicName(name) {
-		return name
-	}
-	return routing.Name{VHost: cmp.Or(c.VHost, routing.DefaultVHost), Name: name}.Topic()
-}
-
 // nameIn returns the name by which the clients of a virtual host reach the new topic.
 func (r *topicRestore) nameIn(w *wanted, old routing.Name) (_ routing.Name, ok bool) {
 	for _, name := range []string{old.Name, r.Rename, strings.TrimPrefix(w.name, routing.TopicPrefix(old.VHost))} {

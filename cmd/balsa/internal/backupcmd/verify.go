@@ -18,7 +18,7 @@ import (
 type verifyCmd struct {
 	Source
 	Moment
-	Topics []string      `placeholder:"NAME" help:"Only these topics, comma separated."`
+	Selection
 	Quick  bool          `help:"Of the archived segments, check only that they are there."`
 	MaxAge time.Duration `placeholder:"DURATION" help:"Also fail if the backup ends longer ago than this, or if there is none."`
 	cli.Format
@@ -82,7 +82,7 @@ const quietAge = 10 * time.Minute
 // Run fails if the archive has lost anything.
 func (c *verifyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	v := &verification{verifyCmd: c, verifyResult: verifyResult{Losses: []string{}, Warnings: []string{}}}
-	v.request = backup.Request{Topics: c.Topics, Progress: new(atomic.Int64)}
+	v.request = backup.Request{Topics: c.topicsOf(c.Topics), Progress: new(atomic.Int64)}
 	stop := cli.ShowProgress(ctx, std.Err,
 		func() string { return "checked " + human.Bytes(v.request.Progress.Load()) })
 	err := v.check(ctx)
