@@ -21,9 +21,9 @@ const (
 	idleRenewInterval = 5 * time.Minute
 	// validity is the time after the start of a check in which the node may begin a change.
 	validity = 9 * time.Second
-	// WatchTime is how long a starting node watches the lease of a busy holder that may be alive, and
-	// LongestWatch that of an idle one.
-	WatchTime    = 12 * time.Second
+	// WatchTime is how long a starting node watches the lease of a busy holder that may be alive.
+	WatchTime = 12 * time.Second
+	// LongestWatch is the same for an idle holder.
 	LongestWatch = WatchTime + heartbeatInterval - renewInterval
 	// shortPause is the time between two looks at a lease, the delay of the renewal after a write, and
 	// the least time between two renewals. Some stores take one write a second to an object.
