@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -81,11 +82,11 @@ func TestRenamedQueue(t *testing.T) {
 		s.balsa("queue", "send", "jobs", "--delay", "1h", "waits")
 		s.balsa("queue", "send", "jobs", "done", "open")
 		s.balsa(append([]string{"queue", "receive", "jobs", "--ack"}, asAlice...)...)
-		s.awaitBackup()
+		at := s.awaitBackup().Format(time.RFC3339Nano)
 		s.awaitComplete()
 		restore := func(name string, want ...string) string {
 			said, err := s.try(s.from("restore", "--running", "--brokers", s.Brokers[0], "--topics", "jobs",
-				"--rename", name)...)
+				"--rename", name, "--at", at)...)
 			for _, text := range want {
 				if err != nil || !strings.Contains(said, text) {
 					s.Fatalf("want %q: %v: %s", text, err, said)
@@ -93,10 +94,7 @@ func TestRenamedQueue(t *testing.T) {
 			}
 			return said
 		}
-		said := restore("copy", "User:alice gets the group back")
-		_, adopt, _ := strings.Cut(said, "group back with `balsa ")
-		adopt, _, _ = strings.Cut(adopt, "`")
-		s.balsa(append(strings.Fields(adopt), asAlice...)...)
+		s.follow(restore("copy", "User:alice gets the group back"), "queue adopt", asAlice...)
 		for _, order := range []string{"1,2", "2", "3"} {
 			s.balsa("topic", "reassign", "copy", "--nodes", order)
 			s.Eventually("the group has only its open messages", waitTimeout, func(context.Context) error {
@@ -107,10 +105,24 @@ func TestRenamedQueue(t *testing.T) {
 				return nil
 			})
 		}
+		s.balsa("schedule", "delete", "leap", "--queue", "jobs")
+		s.follow(restore("scheduled", "User:alice gets it back"), "schedule adopt", asAlice...)
+
 		s.balsa(append([]string{"acl", "remove"}, rights...)...)
 		s.awaitBackup()
-		restore("other", "group other is paused", "User:alice defined it")
+		s.follow(restore("other", "group other is paused", "User:alice defined it"), "queue alter")
+		if out := s.balsa("queue", "receive", "other", "--wait", "1m", "--format", "%v"); out != "open" {
+			s.Errorf("after the remedy a worker gets %q", out)
+		}
 	})
+}
+
+// follow runs the command with a beginning that an output names.
+func (s *suite) follow(said, beginning string, more ...string) {
+	s.Helper()
+	_, rest, _ := strings.Cut(said, "`balsa "+beginning)
+	rest, _, _ = strings.Cut(rest, "`")
+	s.balsa(append(strings.Fields(beginning+rest), more...)...)
 }
 
 // halfDoneQueue creates a queue with one partition, and accepts the first half of its messages. It

@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -149,16 +150,21 @@ func (r *topicRestore) checkRoute(w *wanted, old string, g *restoredGroup) {
 		}
 		return
 	}
-	withheld := map[string]string{cluster.ConfigDeadLetterTopic: target, keylimit.ConfigInFlight: keylimit.None}
-	for name, value := range w.rulesOf(old) {
-		if strings.HasPrefix(name, keylimit.ConfigInFlight) {
-			withheld[name], g.changes[name] = value, "0"
+	rules, overrides := w.rulesOf(old), map[string]string{}
+	for name, value := range rules {
+		if strings.HasPrefix(name, keylimit.ConfigInFlight+keylimit.For) {
+			overrides[name], g.changes[name] = value, "0"
 		}
 	}
 	g.changes[cluster.ConfigDeadLetterTopic], g.changes[keylimit.ConfigInFlight] = "", "0"
+	remedy := fmt.Sprintf("run `balsa queue alter %s %s %s %s`", safetext.Flag("--group", g.name),
+		safetext.Flag("--dead-letters", target),
+		safetext.Flag("--per-key", cmp.Or(rules[keylimit.ConfigInFlight], keylimit.None)), safetext.Arguments(w.name))
+	if len(overrides) > 0 {
+		remedy += ", and set " + formatConfigs(overrides)
+	}
 	w.warnf("group %s is paused and has no dead-letter queue: %s named it, and may no longer copy messages there. "+
-		"To go on with your rights, set %s",
-		g.name, owner.User, formatConfigs(withheld))
+		"To go on with your rights, %s", g.name, owner.User, remedy)
 }
 
 // isAnother says whether a past owner is a user other than the caller.
