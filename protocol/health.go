@@ -126,11 +126,11 @@ type ArchiveHealth struct {
 	// Rival names the host and the directory of a process that has the lease of a fenced broker,
 	// while that process may still be running.
 	Rival string `json:"rival,omitempty"`
-	// HeldUntil is set while the cluster may be a copy that has taken the archive from its stopped
+	// FrozenUntil is set while the cluster may be a copy that has taken the archive from its stopped
 	// original. Until then it deletes nothing that the original may need. MovedFrom names the host and
 	// the directory that had the lease before, if they were others.
-	HeldUntil time.Time `json:"held_until,omitzero"`
-	MovedFrom string    `json:"moved_from,omitempty"`
+	FrozenUntil time.Time `json:"frozen_until,omitzero"`
+	MovedFrom   string    `json:"moved_from,omitempty"`
 	// Notices are properties of the store that its operator should know.
 	Notices []string `json:"notices,omitempty"`
 

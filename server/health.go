@@ -70,7 +70,7 @@ func (s *Server) archiveHealth() *protocol.ArchiveHealth {
 	h := &protocol.ArchiveHealth{
 		Location: status.Location, Segments: status.Segments, Bytes: status.Bytes, PendingBytes: status.PendingBytes,
 		Timeline: status.Lease.Timeline, Leased: status.Lease.Held, Copy: status.Lease.Copy, Rival: status.Lease.Rival,
-		HeldUntil: status.HeldUntil, MovedFrom: status.MovedFrom,
+		FrozenUntil: status.FrozenUntil, MovedFrom: status.MovedFrom,
 		Notices: status.Notices, Backup: status.Backup, BackupRetention: status.BackupRetention,
 		BackupPoint: status.BackupPoint, BackupLag: status.BackupLag, BackupUnconfirmed: status.BackupUnconfirmed,
 		BackupLacking: status.BackupLacking, BackupWaiting: status.BackupWaiting,

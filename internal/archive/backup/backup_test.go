@@ -188,8 +188,8 @@ func TestACopyWithAShorterRetentionExpiresNothingItInherited(t *testing.T) {
 		f.Fill(1)
 		f.round()
 	}
-	holds := lease.Holds{{Until: time.Now().Add(lease.HoldTime).UnixMilli(), Retention: time.Duration(retention)}}
-	f.Must(Retention(time.Minute).Expire(t.Context(), f.Store, f.writer.Timeline, holds))
+	freezes := lease.Freezes{{Until: time.Now().Add(lease.FreezeTime).UnixMilli(), Retention: time.Duration(retention)}}
+	f.Must(Retention(time.Minute).Expire(t.Context(), f.Store, f.writer.Timeline, freezes))
 	f.check(first, want)
 }
 

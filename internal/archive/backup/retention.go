@@ -64,13 +64,13 @@ func (r Retention) ExpiryInterval() time.Duration { return r.snapshotAge() }
 // Expire deletes the hours that no restore within the retention needs. It counts back from the last
 // round and not from the clock, and keeps the snapshots of that time however old they are. So the
 // last backup of a partition is never deleted, even if it got no newer one for long.
-func (r Retention) Expire(ctx context.Context, s store.Store, present Timeline, holds lease.Holds) error {
+func (r Retention) Expire(ctx context.Context, s store.Store, present Timeline, freezes lease.Freezes) error {
 	reader, err := newReader(ctx, retrying{s}, present)
 	if err != nil {
 		return err
 	}
 	point, err := reader.Point(ctx, time.Now().UnixMilli())
-	oldest := holds.OldestPoint(time.Duration(r), point-time.Duration(r).Milliseconds())
+	oldest := freezes.OldestPoint(time.Duration(r), point-time.Duration(r).Milliseconds())
 	var plan *Plan
 	if err == nil {
 		plan, err = reader.Plan(ctx, oldest, func(*cluster.Topic) bool { return true })

@@ -177,7 +177,7 @@ func (h *Holder) await(ctx context.Context, cluster Cluster) (*Lease, error) {
 		if h.isVacant(l) || unchanged >= l.watchTime() {
 			leased, agreed, err := h.askPeers(ctx, cluster, inherits, waited < peerWait)
 			if agreed && err == nil {
-				h.noteHolds(l, leased, cluster.Retention)
+				h.noteFreezes(l, leased, cluster.Retention)
 			}
 			if agreed || err != nil {
 				return l, err

@@ -28,8 +28,8 @@ type diskRecord struct {
 	Progress Progress  `json:"backup,omitzero"`
 	// Copy is the reason why the node is fenced. It stays until a promotion, because the store may
 	// lose the evidence.
-	Copy  string `json:"copy,omitempty"`
-	Holds Holds  `json:"holds,omitempty"`
+	Copy    string  `json:"copy,omitempty"`
+	Freezes Freezes `json:"freezes,omitempty"`
 
 	// Joining is set in the new directory of a node that joins, until it has the lease.
 	Joining bool `json:"joining,omitempty"`
@@ -76,7 +76,7 @@ func (r *diskRecord) enter(c Claim) {
 		r.Copy = ""
 	}
 	if p := (Promote{ID: c.Promotion.ID}); p.ID != "" && !p.IsRecovery() {
-		r.Holds = nil
+		r.Freezes = nil
 	}
 }
 

@@ -7,7 +7,7 @@
 //
 // An image that lacks nothing still knows the lease. So a starting node watches the lease until a
 // living holder would have written it. No decision compares the clocks of two machines. If the
-// original is stopped, its image does get the lease, and a Hold limits the harm.
+// original is stopped, its image does get the lease, and a Freeze limits the harm.
 //
 // A lease has three parts, so that no object gets many versions and an idle node makes few requests:
 //

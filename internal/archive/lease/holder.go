@@ -61,8 +61,8 @@ type State struct {
 	Idle bool `json:"idle,omitempty"`
 	// Full says that the last renewal has failed, because the store is full.
 	Full bool `json:"full,omitempty"`
-	// Holds are those that the disk knows. Some may have ended.
-	Holds Holds `json:"holds,omitempty"`
+	// Freezes are those that the disk knows. Some may have ended.
+	Freezes Freezes `json:"freezes,omitempty"`
 	// Copy is the reason why the node is fenced; empty if it is not.
 	Copy string `json:"copy,omitempty"`
 	// CopyIn is the Claim.ID of the timeline for which the node's own disk is too old. It is 0
@@ -125,7 +125,7 @@ func New(c Config) (*Holder, error) {
 	process := fmt.Sprintf("%016x", rand.Uint64())
 	return &Holder{
 		Config: c, process: process, wake: make(chan struct{}, 1), disk: disk, progress: disk.Progress,
-		state:      State{Copy: disk.Copy, Timeline: disk.Timeline, Holds: disk.Holds},
+		state:      State{Copy: disk.Copy, Timeline: disk.Timeline, Freezes: disk.Freezes},
 		renewals:   store.Series{Store: c.Store.Plain, Base: seriesName(c.Node, renewalKind, process)},
 		heartbeats: store.Series{Store: c.Store.Plain, Base: seriesName(c.Node, heartbeatKind, process)},
 	}, err

@@ -15,7 +15,7 @@ import (
 const (
 	// PromoteConfig has a Promote.
 	PromoteConfig = "balsa.archive.promote"
-	// ConfirmConfig has a time in ms since 1970. The holds that last no longer are void.
+	// ConfirmConfig has a time in ms since 1970. It lifts the freezes that end by then.
 	ConfirmConfig = "balsa.archive.confirm"
 	// SnapshotConfig has a time in ms since 1970. All snapshots up to it are renewed.
 	SnapshotConfig = "balsa.backup.snapshot"

@@ -119,7 +119,7 @@ func (h *Holder) check(ctx context.Context) error {
 	if err := cmp.Or(claimErr, headErr, err); err != nil || recent {
 		return err
 	}
-	if h.hasHead = head != nil && head.Process == h.process && head.Claim == h.claim; !h.hasHead {
+	if h.hasHead = head != nil && head.Process == h.process && head.Claim == h.claim; !h.hasHead && h.taken {
 		h.renewWithin(shortPause)
 	}
 	h.mu.Lock()

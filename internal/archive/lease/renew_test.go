@@ -182,7 +182,7 @@ func TestAFullStoreGivesNoImageTheLeaseOfItsOriginal(t *testing.T) {
 		n := w.running()
 		w.fill()
 		image := n.image("image")
-		if w.must(image.start()); !image.State().Holds.Keep(time.Now()) {
+		if w.must(image.start()); !image.State().Freezes.Keep(time.Now()) {
 			w.Error("the image may delete")
 		}
 		w.memory.Intercept(nil)

@@ -78,7 +78,7 @@ func (t *Tier) SweepTopics(ctx context.Context, exists func(topic [16]byte) bool
 func (t *Tier) sweepTopic(ctx context.Context, folder string, grace func() (time.Duration, error)) (time.Time, error) {
 	names, err := t.Store.List(ctx, folder)
 	since, marked := deletedAt(names, t.Timeline)
-	if err != nil || !marked || t.isHeld(since) {
+	if err != nil || !marked || t.isFrozen(since) {
 		return time.Time{}, err
 	}
 	wait, err := grace()

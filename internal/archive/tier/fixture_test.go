@@ -23,7 +23,7 @@ type fixture struct {
 	tier    *Tier
 	term    *term
 	keep    time.Duration
-	holds   lease.Holds
+	freezes lease.Freezes
 	idle    atomic.Bool
 	suspect int64 // the last argument of Suspect
 	later   int64 // a timestamp behind those of all transaction markers
@@ -38,7 +38,7 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 	f.tier = New(Config{
 		Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler),
 		Keep:     func(context.Context) (time.Duration, error) { return f.keep, nil },
-		Holds:    func() lease.Holds { return f.holds },
+		Freezes:  func() lease.Freezes { return f.freezes },
 		Idle:     func() bool { return f.idle.Load() },
 		Timeline: 1, Suspect: func(upTo int64) { f.suspect = upTo },
 	})

@@ -53,6 +53,6 @@ func (t *Tier) deletable(since int64, grace time.Duration) time.Time {
 	return t.KeepUntil
 }
 
-// isHeld reports whether a hold keeps an object that has not been needed since a time, in ms since
-// 1970. An operator may end a hold at any moment.
-func (t *Tier) isHeld(since int64) bool { return t.Holds().Keep(time.UnixMilli(since)) }
+// isFrozen reports whether a freeze keeps an object that has not been needed since a time, in ms since
+// 1970. An operator may end a freeze at any moment.
+func (t *Tier) isFrozen(since int64) bool { return t.Freezes().Keep(time.UnixMilli(since)) }

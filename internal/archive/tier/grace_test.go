@@ -104,11 +104,11 @@ func TestNothingIsDeletedThatAnAbandonedTimelineNeeds(t *testing.T) {
 	})
 }
 
-func TestNothingIsDeletedDuringAHold(t *testing.T) {
+func TestNothingIsDeletedDuringAFreeze(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		f.holds = lease.Holds{{Until: time.Now().Add(lease.HoldTime).UnixMilli()}}
-		f.checkKeptUntil(func() { f.holds = nil })
+		f.freezes = lease.Freezes{{Until: time.Now().Add(lease.FreezeTime).UnixMilli()}}
+		f.checkKeptUntil(func() { f.freezes = nil })
 	})
 }
 

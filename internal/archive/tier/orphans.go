@@ -52,7 +52,7 @@ func (t *Tier) sweepOrphans(ctx context.Context, p *term, v *replica.View, unkno
 		case err != nil:
 		case since == 0:
 			err = putMarker(ctx, t.Store, folder+name+orphanInfix, t.Timeline)
-		case !time.Now().Before(t.deletable(since, grace)) && !t.isHeld(since):
+		case !time.Now().Before(t.deletable(since, grace)) && !t.isFrozen(since):
 			if err = t.Store.Delete(ctx, folder+name); err == nil {
 				delete(orphans, name)
 				t.Logger.Info("deleted an orphan in the archive", "partition", p.Name, "object", name)

@@ -50,7 +50,7 @@ const maxDeleted = 256
 func (t *Tier) deleteReleased(p *term, v *replica.View) *step {
 	released := v.Catalog.Released
 	if len(released) == 0 || time.Since(time.UnixMilli(released[0].Time)) < v.DeleteDelay ||
-		time.Now().Before(p.deleteAt) || t.isHeld(released[0].Time) {
+		time.Now().Before(p.deleteAt) || t.isFrozen(released[0].Time) {
 		return nil
 	}
 	return &step{health.Delete, func(ctx context.Context) error {
@@ -60,7 +60,7 @@ func (t *Tier) deleteReleased(p *term, v *replica.View) *step {
 			return err
 		}
 		due := func(r catalog.Released) time.Time { return t.deletable(r.Time, max(keep, v.DeleteDelay)) }
-		isDue := func(r catalog.Released) bool { return !time.Now().Before(due(r)) && !t.isHeld(r.Time) }
+		isDue := func(r catalog.Released) bool { return !time.Now().Before(due(r)) && !t.isFrozen(r.Time) }
 		n := 0
 		for ; n < min(len(released), maxDeleted) && isDue(released[n]); n++ {
 			if err := t.Store.Delete(ctx, p.Folder().Path(released[n].Object)); err != nil {

@@ -47,8 +47,8 @@ type Config struct {
 	// may need it.
 	Timeline  int
 	KeepUntil time.Time
-	// Holds returns the running holds, which delay deletions too.
-	Holds func() lease.Holds
+	// Freezes returns the running freezes, which delay deletions too.
+	Freezes func() lease.Freezes
 	// Idle reports whether all nodes are idle. They then look for lost segments less often.
 	Idle func() bool
 	// Suspect tells the backup that its snapshots up to a time may refer to a lost segment. The time

@@ -28,9 +28,9 @@ type Archive struct {
 	Timeline         int       `json:"timeline,omitempty"` // the highest that a node knows
 	// Fenced says that a node is a copy, and only reads the archive.
 	Fenced bool `json:"fenced"`
-	// HeldUntil is the time until which the cluster deletes nothing, because it may be a copy.
-	HeldUntil time.Time        `json:"held_until,omitzero"`
-	Problems  []ArchiveProblem `json:"problems"`
+	// FrozenUntil is the time until which the cluster deletes nothing, because it may be a copy.
+	FrozenUntil time.Time        `json:"frozen_until,omitzero"`
+	Problems    []ArchiveProblem `json:"problems"`
 
 	// Partial says that the segments and bytes lack partitions whose leader has not reported.
 	Partial bool `json:"partial,omitempty"`
@@ -101,13 +101,13 @@ func JudgeArchive(reports []*protocol.Health) *Archive {
 		a.Location, a.Backup = cmp.Or(a.Location, n.Location), a.Backup || n.Backup
 		a.Segments, a.Bytes, a.PendingBytes = a.Segments+n.Segments, a.Bytes+n.Bytes, a.PendingBytes+n.PendingBytes
 		a.Timeline, a.Fenced = max(a.Timeline, n.Timeline), a.Fenced || n.Copy != ""
-		if n.HeldUntil.After(a.HeldUntil) {
-			a.HeldUntil = n.HeldUntil
+		if n.FrozenUntil.After(a.FrozenUntil) {
+			a.FrozenUntil = n.FrozenUntil
 		}
 	}
 	a.Reports = reports
 	a.judgeCopies(reports)
-	a.judgeHolds(reports)
+	a.judgeFreezes(reports)
 	a.judgeFailures(reports)
 	a.judgeBackupSettings(reports)
 	a.judgeBackup(reports)
@@ -137,8 +137,8 @@ func (a *Archive) Summary() string {
 	if a.PendingBytes > 0 {
 		text += ", and " + human.Bytes(a.PendingBytes) + " are due"
 	}
-	if !a.HeldUntil.IsZero() {
-		text += "; deletions wait until " + a.holdEnd() + ", or for `balsa archive promote`"
+	if !a.FrozenUntil.IsZero() {
+		text += "; deletions wait until " + a.freezeEnd() + ", or for `balsa archive promote`"
 	}
 	if !a.Backup {
 		return text + "; no backup"
@@ -263,19 +263,19 @@ func (a *Archive) judgeCopies(reports []*protocol.Health) {
 	}
 }
 
-// judgeHolds warns of a cluster that has taken the lease from another host or path. After a reboot
-// only the summary names the hold.
-func (a *Archive) judgeHolds(reports []*protocol.Health) {
+// judgeFreezes warns of a cluster that has taken the lease from another host or path. After a reboot
+// only the summary names the freeze.
+func (a *Archive) judgeFreezes(reports []*protocol.Health) {
 	i := slices.IndexFunc(reports, func(h *protocol.Health) bool { return h.Archive.MovedFrom != "" })
 	if i >= 0 && !a.Fenced {
 		a.add(false, "if it is a test copy, stop it, and run `balsa archive promote` on the original. "+
 			"If it was moved, that command ends the wait here; see docs/archive.md#copies-of-a-node",
 			"this cluster has taken the archive over from %s, and may be a copy: it deletes nothing there until %s",
-			reports[i].Archive.MovedFrom, a.holdEnd())
+			reports[i].Archive.MovedFrom, a.freezeEnd())
 	}
 }
 
-func (a *Archive) holdEnd() string { return a.HeldUntil.UTC().Format(time.RFC3339) }
+func (a *Archive) freezeEnd() string { return a.FrozenUntil.UTC().Format(time.RFC3339) }
 
 func (a *Archive) judgeNotices(reports []*protocol.Health) {
 	var notices []string

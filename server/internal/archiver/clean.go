@@ -27,7 +27,7 @@ type cleaner struct {
 	*Archiver
 	*workers
 	led                          log.Epoch // of the metadata, at the last look
-	holdCount                    int       // likewise
+	freezeCount                  int       // likewise
 	markedAt, topicsAt, backupAt time.Time
 }
 
@@ -45,9 +45,9 @@ func (a *Archiver) clean(ctx context.Context, w *workers) {
 		if epoch := w.Metadata.Leadership().Epoch; epoch != c.led {
 			c.led, c.topicsAt = epoch, now
 		}
-		holds := a.holds()
-		if len(holds) != c.holdCount {
-			c.holdCount, c.topicsAt, c.backupAt = len(holds), now, now
+		freezes := a.freezes()
+		if len(freezes) != c.freezeCount {
+			c.freezeCount, c.topicsAt, c.backupAt = len(freezes), now, now
 		}
 		if !now.Before(c.topicsAt) {
 			due, err := w.tier.SweepTopics(ctx, func(topic [16]byte) bool { return image.Topics[topic] != nil })
@@ -56,7 +56,7 @@ func (a *Archiver) clean(ctx context.Context, w *workers) {
 			}
 		}
 		if retention := backup.Retention(a.Settings.BackupRetention); w.backup != nil && !now.Before(c.backupAt) {
-			err := retention.Expire(ctx, a.leased, backup.TimelineOf(w.claim), holds)
+			err := retention.Expire(ctx, a.leased, backup.TimelineOf(w.claim), freezes)
 			c.backupAt = a.after("old backups", err, retention.ExpiryInterval())
 		}
 	})

@@ -17,9 +17,9 @@ func (a *Archiver) promotion() lease.Promote {
 	return p
 }
 
-// holds returns the holds that have neither ended, nor been made void by an operator.
-func (a *Archiver) holds() lease.Holds {
-	running := a.lease.State().Holds.After(time.Now().UnixMilli())
+// freezes returns the freezes that have neither ended, nor been lifted by an operator.
+func (a *Archiver) freezes() lease.Freezes {
+	running := a.lease.State().Freezes.After(time.Now().UnixMilli())
 	if len(running) == 0 {
 		return nil
 	}

@@ -62,7 +62,7 @@ func testBackedUp(t *testing.T, configs []string, test func(*backedUp)) {
 		tiering := tier.New(tier.Config{
 			Store: n.Store, Leaders: n.Manager().Leaders, Pace: timers.NewPacer(0), Health: n.Health, Logger: logger,
 			Keep: func(context.Context) (time.Duration, error) { return time.Hour, nil }, Suspect: writer.Suspect,
-			Idle: never, Holds: func() lease.Holds { return nil },
+			Idle: never, Freezes: func() lease.Freezes { return nil },
 		})
 		var running sync.WaitGroup
 		defer running.Wait()

@@ -16,12 +16,12 @@ import (
 type Status struct {
 	Location string // empty: the node has no archive
 	Lease    lease.State
-	// HeldUntil is the end of the last running hold; zero if there is none. MovedFrom is that of a hold.
-	HeldUntil time.Time
-	MovedFrom string
-	Problems  []health.Problem
-	Notices   []string
-	Requests  store.Counts
+	// FrozenUntil is the end of the last running freeze; zero if there is none. MovedFrom is that of a freeze.
+	FrozenUntil time.Time
+	MovedFrom   string
+	Problems    []health.Problem
+	Notices     []string
+	Requests    store.Counts
 	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the
 	// partitions that this node leads.
 	Segments, Bytes, PendingBytes int64
@@ -49,8 +49,8 @@ func (a *Archiver) Status() Status {
 		Location: a.store.Location, Lease: a.lease.State(), Problems: a.health.Problems(), Requests: a.store.Counts(),
 		Notices: a.store.Notices(), CacheBytes: a.cache.Size(), Backup: a.Settings.Backup,
 	}
-	for _, hold := range a.holds() {
-		s.HeldUntil, s.MovedFrom = time.UnixMilli(hold.Until), cmp.Or(s.MovedFrom, hold.MovedFrom)
+	for _, freeze := range a.freezes() {
+		s.FrozenUntil, s.MovedFrom = time.UnixMilli(freeze.Until), cmp.Or(s.MovedFrom, freeze.MovedFrom)
 	}
 	if a.Notice != "" {
 		s.Notices = append(s.Notices, a.Notice)

@@ -28,7 +28,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	w.tier = tier.New(tier.Config{
 		Store: a.leased, Leaders: a.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger,
 		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay,
-		Holds: a.holds, Idle: a.idle.Load,
+		Freezes: a.freezes, Idle: a.idle.Load,
 		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})
@@ -75,13 +75,13 @@ func (a *Archiver) work(ctx context.Context, w *workers) {
 }
 
 // keep implements tier.Config.Keep. The longest retention counts: this node's, the backup's, or one
-// that a hold has inherited.
+// that a freeze has inherited.
 func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
 	retention, err := backup.ReadRetention(ctx, a.store)
 	if a.Settings.Backup && a.lease.State().Full { // the controller cannot store a shorter one
 		retention = 0
 	}
-	if retention = max(retention, backup.Retention(a.holds().Retention())); a.Settings.Backup {
+	if retention = max(retention, backup.Retention(a.freezes().Retention())); a.Settings.Backup {
 		retention = max(retention, backup.Retention(a.Settings.BackupRetention))
 	}
 	return retention.Keep(), err

@@ -45,7 +45,7 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if !a.Fenced && !a.HeldUntil.IsZero() {
+	if !a.Fenced && !a.FrozenUntil.IsZero() {
 		return c.confirmOriginal(ctx, std, r, a)
 	}
 	if !a.Fenced {
@@ -81,7 +81,7 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return nil
 }
 
-// confirmOriginal ends the holds of a cluster that may be a copy.
+// confirmOriginal ends the freezes of a cluster that may be a copy.
 func (c *promoteCmd) confirmOriginal(ctx context.Context, std *cli.Streams, r *running, a *operator.Archive) error {
 	if std.Typed && !c.Yes {
 		question := fmt.Sprintf("this cluster is no test copy, and may delete from %s?", a.Location)
@@ -89,10 +89,10 @@ func (c *promoteCmd) confirmOriginal(ctx context.Context, std *cli.Streams, r *r
 			return err
 		}
 	}
-	if err := r.order(ctx, lease.ConfirmConfig, strconv.FormatInt(a.HeldUntil.UnixMilli(), 10)); err != nil {
+	if err := r.order(ctx, lease.ConfirmConfig, strconv.FormatInt(a.FrozenUntil.UnixMilli(), 10)); err != nil {
 		return err
 	}
-	a, ok, err := r.await(ctx, promoteWait, func(a *operator.Archive) bool { return a.HeldUntil.IsZero() })
+	a, ok, err := r.await(ctx, promoteWait, func(a *operator.Archive) bool { return a.FrozenUntil.IsZero() })
 	if err != nil {
 		return err
 	}

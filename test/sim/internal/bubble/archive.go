@@ -266,7 +266,7 @@ func (a *archive) awaitOrder(ctx context.Context) bool {
 			if time.Since(began) > work.Timeout+a.plan.Skew() {
 				return fmt.Errorf("%s", excess)
 			}
-			_ = c.EndHolds() // the next turn tries again
+			_ = c.EndFreezes() // the next turn tries again
 			time.Sleep(2 * time.Second)
 		}
 	})

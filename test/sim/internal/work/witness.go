@@ -56,7 +56,7 @@ type ArchiveReport struct {
 	Failures []protocol.ArchiveFailure `json:"failures"`
 	// The simulation also runs on releases that lack these fields.
 	Copy        string    `json:"copy"`
-	HeldUntil   time.Time `json:"held_until"`
+	FrozenUntil time.Time `json:"frozen_until"`
 	Point       time.Time `json:"backup_point"`
 	Timeline    int       `json:"timeline"`
 	Unconfirmed bool      `json:"backup_unconfirmed"`
@@ -113,16 +113,16 @@ func (c *Client) Promote() error {
 	return c.orderArchive("balsa.archive.promote", fmt.Sprintf("%d/%016x", timeline+1, rand.Uint64()))
 }
 
-// EndHolds does what `balsa archive promote` does in a cluster that was rebooted, and deletes nothing.
-func (c *Client) EndHolds() error {
+// EndFreezes does what `balsa archive promote` does in a cluster that was rebooted, and deletes nothing.
+func (c *Client) EndFreezes() error {
 	var last time.Time
 	for _, n := range c.Cluster.Nodes() {
 		report, err := c.AskArchive(n.ID)
 		if err != nil {
 			return err
 		}
-		if report.HeldUntil.After(last) {
-			last = report.HeldUntil
+		if report.FrozenUntil.After(last) {
+			last = report.FrozenUntil
 		}
 	}
 	if last.IsZero() {

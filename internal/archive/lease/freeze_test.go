@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-func TestAStartWithoutProofBeginsAHold(t *testing.T) {
+func TestAStartWithoutProofBeginsAFreeze(t *testing.T) {
 	for name, c := range map[string]struct {
 		change    func(*node)
-		holds     int
+		freezes   int
 		movedFrom string
 	}{
 		"the same directory":      {func(*node) {}, 0, ""},
@@ -28,12 +28,12 @@ func TestAStartWithoutProofBeginsAHold(t *testing.T) {
 				n.stop()
 				c.change(n)
 				n.cluster.Retention = time.Hour
-				for range 2 { // a restart neither ends the hold nor begins another
+				for range 2 { // a restart neither ends the freeze nor begins another
 					w.must(n.start())
-					holds := n.State().Holds
-					if len(holds) != c.holds || c.holds > 0 &&
-						(holds[0].MovedFrom != c.movedFrom || holds.Retention() != time.Hour) {
-						w.Errorf("the holds are %+v", holds)
+					freezes := n.State().Freezes
+					if len(freezes) != c.freezes || c.freezes > 0 &&
+						(freezes[0].MovedFrom != c.movedFrom || freezes.Retention() != time.Hour) {
+						w.Errorf("the freezes are %+v", freezes)
 					}
 					n.stop()
 				}
@@ -42,24 +42,24 @@ func TestAStartWithoutProofBeginsAHold(t *testing.T) {
 	}
 }
 
-func TestTheFirstLeaseOfAUsedDirectoryBeginsAHold(t *testing.T) {
+func TestTheFirstLeaseOfAUsedDirectoryBeginsAFreeze(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.newNode("of a release without leases")
 		n.used = true
-		if w.must(n.start()); len(n.State().Holds) != 1 {
+		if w.must(n.start()); len(n.State().Freezes) != 1 {
 			w.Errorf("state %+v", n.State())
 		}
 	})
 }
 
-func TestANewNodeOfACopyGetsItsHold(t *testing.T) {
+func TestANewNodeOfACopyGetsItsFreeze(t *testing.T) {
 	inBothStores(t, func(w *world) {
-		holds := Holds{{Until: time.Now().Add(time.Hour).UnixMilli()}}
+		freezes := Freezes{{Until: time.Now().Add(time.Hour).UnixMilli()}}
 		n := w.newNode("new")
 		n.joining = true
-		peers := map[int32]State{2: {Held: true, Holds: holds}}
+		peers := map[int32]State{2: {Held: true, Freezes: freezes}}
 		n.cluster.Peers = func(context.Context) map[int32]State { return peers }
-		if w.must(n.start()); !n.State().Holds.Keep(time.Now()) {
+		if w.must(n.start()); !n.State().Freezes.Keep(time.Now()) {
 			w.Errorf("state %+v", n.State())
 		}
 	})
@@ -75,16 +75,17 @@ func TestDailyRebootsKeepNoObjectForEver(t *testing.T) {
 			if w.must(n.start()); day == 0 {
 				unneeded = time.Now()
 			}
-			holds := n.State().Holds.After(time.Now().UnixMilli())
-			if holds.Keep(unneeded) != (day < 3) || !holds.Keep(time.Now()) || holds.Keep(unneeded.Add(-2*holdSlack)) {
-				w.Errorf("on day %d the holds are %+v", day, holds)
+			freezes := n.State().Freezes.After(time.Now().UnixMilli())
+			if freezes.Keep(unneeded) != (day < 3) || !freezes.Keep(time.Now()) ||
+				freezes.Keep(unneeded.Add(-2*freezeSlack)) {
+				w.Errorf("on day %d the freezes are %+v", day, freezes)
 			}
 			time.Sleep(24 * time.Hour)
 		}
 	})
 }
 
-func TestAPromotionEndsTheHolds(t *testing.T) {
+func TestAPromotionEndsTheFreezes(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.running()
 		n.stop()
@@ -95,7 +96,7 @@ func TestAPromotionEndsTheHolds(t *testing.T) {
 		w.claim, err = w.claim.Promote(w.Context(), n.opened, Promotion{Timeline: 2, ID: "x"})
 		w.must(err)
 		n.cluster.Promotion = "x"
-		if w.must(n.start()); len(n.State().Holds) != 0 {
+		if w.must(n.start()); len(n.State().Freezes) != 0 {
 			w.Errorf("state %+v", n.State())
 		}
 	})
