@@ -4,13 +4,16 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"filippo.io/age"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/broker"
@@ -290,4 +293,26 @@ func TestRemediesForLosses(t *testing.T) {
 	subjects[0].node("--archive "+other, cli.ExitOK)
 	b.offline("archive copy --to "+other, cli.ExitFailed, "choose an empty place")
 	b.offline("archive copy --to "+t.TempDir(), cli.ExitOK)
+}
+
+func TestRemediesForKeys(t *testing.T) {
+	b := newBackedUp(t)
+	subjects := []subject{{b, "topic", "stream"}, {b, "queue", "jobs"}}
+	for _, s := range subjects {
+		s.add(s.name, "a")
+	}
+	b.awaitBackup()
+	identity, err := age.GenerateHybridIdentity()
+	key, encrypted := filepath.Join(t.TempDir(), "key"), &backedUp{b.kafka, t.TempDir()}
+	succeed(t, errors.Join(err, os.WriteFile(key, []byte(identity.String()), 0o600)))
+	copyTo := "archive copy --to " + encrypted.archive
+	b.offline(copyTo+" --to-key-file "+key, cli.ExitOK)
+	b.offline(copyTo, cli.ExitFailed, "name that key")
+	b.offline(copyTo+" --to-key-file "+key, cli.ExitOK)
+	for _, s := range subjects {
+		s.backedUp = encrypted
+		said, _ := s.node("", cli.ExitFailed)
+		_, dir := s.node("--"+take(t, said, `set (archive-key-file) to the key`)+" "+key, cli.ExitOK)
+		s.has(newBalsa(t, broker.Dir(dir)), s.name, "a")
+	}
 }
