@@ -61,7 +61,7 @@ type State struct {
 	Idle bool `json:"idle,omitempty"`
 	// Full says that the last renewal has failed, because the store is full.
 	Full bool `json:"full,omitempty"`
-	// Freezes are those that the disk knows. Some may have ended.
+	// Freezes come from the disk record. Some may have ended.
 	Freezes Freezes `json:"freezes,omitempty"`
 	// Copy is the reason why the node is fenced; empty if it is not.
 	Copy string `json:"copy,omitempty"`
