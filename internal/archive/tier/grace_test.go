@@ -54,6 +54,20 @@ func TestSweepDeletesOnlyOrphansAfterTheGraceTime(t *testing.T) {
 	})
 }
 
+func TestAnIdleNodeDeletesAnOrphanWhenItIsDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.tier.DeleteDelay = time.Minute
+		f.idle.Store(true)
+		f.grow(2)
+		f.put(f.current().Folder().Path(catalog.Object{}))
+		f.Must(f.sweep())
+		time.Sleep(time.Minute)
+		f.runSteps()
+		f.checkStore()
+	})
+}
+
 func TestOnlyAMarkedTopicIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -27,8 +28,10 @@ func isOrphan(name string, v *replica.View, l replica.Leader) bool {
 }
 
 // sweepOrphans marks the orphans among the names that the catalog lacks, and deletes those whose
-// grace time has passed.
-func (t *Tier) sweepOrphans(ctx context.Context, p *term, v *replica.View, unknown []string) error {
+// grace time has passed. It returns when the next is due, but no time after limit.
+func (t *Tier) sweepOrphans(
+	ctx context.Context, p *term, v *replica.View, unknown []string, limit time.Time,
+) (next time.Time, err error) {
 	orphans, markers := map[string]int64{}, map[string]string{} // the times of markers; their objects
 	for _, name := range unknown {                              // a marker sorts behind its object
 		object, text, _ := strings.Cut(name, orphanInfix)
@@ -43,16 +46,19 @@ func (t *Tier) sweepOrphans(ctx context.Context, p *term, v *replica.View, unkno
 		}
 	}
 	if len(orphans)+len(markers) == 0 {
-		return nil
+		return limit, nil
 	}
 	folder := string(p.Folder()) + "/"
 	grace, err := t.grace(ctx)
+	next = limit
 	for name, since := range orphans {
-		switch {
+		switch due := t.deletable(cmp.Or(since, time.Now().UnixMilli()), grace); {
 		case err != nil:
 		case since == 0:
-			err = putMarker(ctx, t.Store, folder+name+orphanInfix, t.Timeline)
-		case !time.Now().Before(t.deletable(since, grace)) && !t.isFrozen(since):
+			next, err = earlier(next, due), putMarker(ctx, t.Store, folder+name+orphanInfix, t.Timeline)
+		case time.Now().Before(due):
+			next = earlier(next, due)
+		case !t.isFrozen(since):
 			if err = t.Store.Delete(ctx, folder+name); err == nil {
 				delete(orphans, name)
 				t.Logger.Info("deleted an orphan in the archive", "partition", p.Name, "object", name)
@@ -64,5 +70,5 @@ func (t *Tier) sweepOrphans(ctx context.Context, p *term, v *replica.View, unkno
 			err = t.Store.Delete(ctx, folder+name)
 		}
 	}
-	return err
+	return next, err
 }

@@ -65,8 +65,10 @@ func (t *Tier) sweep(p *term, v *replica.View) *step {
 		v := p.View()
 		unknown, absent := compare(v.Catalog, names)
 		err = errors.Join(t.checkReleased(ctx, p, &v, absent), t.checkLost(ctx, p, &v, absent))
-		if err = errors.Join(err, t.sweepOrphans(ctx, p, &v, unknown)); err == nil {
-			p.sweepAt, p.unswept = time.Now().Add(t.sweepInterval()), len(unknown) > 0
+		next, sweepErr := t.sweepOrphans(ctx, p, &v, unknown, time.Now().Add(t.sweepInterval()))
+		if err = errors.Join(err, sweepErr); err == nil {
+			// A second at least, so that a store which drops markers is not listed without a pause.
+			p.sweepAt, p.unswept = time.Now().Add(max(time.Until(next), interval)), len(unknown) > 0
 		}
 		return err
 	}}
