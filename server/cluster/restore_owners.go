@@ -31,12 +31,13 @@ func (img *Image) ScheduleOwner(now *Image, queue, name string) PastOwner {
 	return PastOwner{o.User, owned && !img.stillMay(now, o, kmsg.ACLOperationWrite, queue)}
 }
 
-// LinkOwner is RouteOwner for a binding, an alternate exchange or a dead-letter exchange.
+// LinkOwner is RouteOwner for a binding, an alternate exchange or a dead-letter exchange. A route
+// through the default exchange may lead to any queue, so no ACL shows that a new owner adds no rights.
 func (img *Image) LinkOwner(now *Image, l routing.Link) PastOwner {
 	may := func(of routing.Owner) bool {
 		o := owner.Owner{User: of.User, Host: of.Host, Super: of.Super, Deleted: of.Deleted}
 		return of != routing.Owner{} && img.stillMay(now, o, kmsg.ACLOperationRead, l.From.Topic()) &&
-			(l.To.Name == "" || img.stillMay(now, o, kmsg.ACLOperationWrite, l.To.Topic()))
+			(l.To.Name != "" || of.Super) && img.stillMay(now, o, kmsg.ACLOperationWrite, l.To.Topic())
 	}
 	return PastOwner{l.Owner.User, l.Owner != routing.Owner{} && !may(l.Owner) && !may(l.Previous)}
 }

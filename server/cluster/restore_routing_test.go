@@ -66,9 +66,37 @@ func TestOwnersOfLinksLapse(t *testing.T) {
 	for owners, want := range map[[2]routing.Owner]bool{
 		{}: false, {ada}: false, {bob}: true, {gone}: true, {bob, ada}: false, {bob, gone}: true,
 	} {
-		link := routing.Link{From: routing.Name{VHost: "/", Name: "e"}, Owner: owners[0], Previous: owners[1]}
+		name := routing.Name{VHost: "/", Name: "e"}
+		link := routing.Link{From: name, To: name, Owner: owners[0], Previous: owners[1]}
 		if got := NewImage().LinkOwner(now, link).Lapsed; got != want {
 			t.Errorf("%+v: got %v", owners, got)
 		}
+		if link.To.Name = ""; NewImage().LinkOwner(now, link).Lapsed != (link.Owner != routing.Owner{}) {
+			t.Errorf("%+v: a route to any queue changes its owner", owners)
+		}
+	}
+}
+
+// rightsOn are all rights on one name.
+type rightsOn string
+
+func (r rightsOn) May(_ kmsg.ACLOperation, _ kmsg.ACLResourceType, name string) bool {
+	return name == string(r)
+}
+
+func (r rightsOn) Need(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
+	return r.May(op, kind, name)
+}
+
+func (rightsOn) MayCluster(kmsg.ACLOperation) bool { return false }
+
+func TestARestoreNeedsTheRightsForTheRouteThatItStores(t *testing.T) {
+	s := routing.State{Kind: func(string) routing.TopicKind { return routing.QueueTopic }}
+	q := &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}, Applied: routing.Applied{
+		OperatorPolicy: "x", Fixed: amqp.Table{}.With(routing.ArgDeadLetterExchange, "other"),
+	}}
+	op := routing.Operation{Verb: routing.Restore, Entry: q}
+	if _, err := s.Authorize(op, rightsOn("q"), routing.Owner{User: acl.User("bob")}); err == nil {
+		t.Error("the user may not write to the exchange, but may restore the route")
 	}
 }

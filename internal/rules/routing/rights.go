@@ -98,6 +98,11 @@ func (s State) Authorize(op Operation, user Rights, by Owner) (Operation, *amqp.
 		if exists = s.Kind(e.Name.Topic()) != NoTopic; e.IsStream() {
 			needed = withoutGroup(needed)
 		}
+		if op.Verb == Restore { // it stores the queue as declared, whose route may be another
+			if l, ok := LinkOf(AsDeclared(e)); ok && l.To.Name != "" {
+				needed = append(needed, May(kmsg.ACLOperationWrite, l.To))
+			}
+		}
 	case *Consumer:
 		needed = s.ToRead(e.Queue)
 	}

@@ -157,7 +157,7 @@ func (r *topicRestore) declare(ctx context.Context, w *wanted, present routing.T
 			exchange.AsExchange(), w.name)
 	}
 	if q.Owner.Deleted {
-		w.warnf("the dead letters of %s go nowhere until a program declares it: its owner has lost its rights", w.name)
+		w.warnf("the dead letters of %s go nowhere until a program declares it with its own rights", w.name)
 	}
 	if q.Expires() > 0 {
 		w.warnf("%s is deleted again if it is unused for %s", w.name, human.Words(q.Expires()))
