@@ -14,6 +14,10 @@ import (
 	"time"
 
 	"balsa/broker"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/lease"
@@ -130,6 +134,27 @@ func (k *kafka) follow(said, beginning string, more ...string) string {
 
 var clusterAndTime = regexp.MustCompile(`of cluster (\S+) .* (as of \S+)`)
 
+// Partitions may be assigned to a node that has never run, in a cluster that was never restored.
+func TestALateNodeOfANewClusterNeedsNoRestore(t *testing.T) {
+	t.Parallel()
+	n := (&backedUp{kafka: &kafka{T: t}}).newNodes()
+	n.archive = ""
+	n.start(4, "")
+	n.start(5, "")
+	n.eventually("topic create first -r 1")
+	client, err := kgo.NewClient(kgo.SeedBrokers(n.brokers))
+	succeed(t, err)
+	defer client.Close()
+	resp, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{
+		Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{4, 6}}},
+	}}}).RequestWith(t.Context(), client)
+	succeed(t, err)
+	succeed(t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
+	n.start(6, "")
+	n.must("", "cluster", "status", "--wait", "50s", "--nodes", "3")
+}
+
 func TestRestoreOfALateNode(t *testing.T) {
 	b := newBackedUp(t)
 	b.do("topic create t -p 3", "topic create gone -p 3", "queue create jobs --no-dead-letters", "queue send jobs job")
@@ -149,6 +174,7 @@ func TestRestoreOfALateNode(t *testing.T) {
 	n.refused(4, "--archive=", "restored with an archive")
 	n.refused(4, "--archive "+t.TempDir(), "restored with another archive")
 
+	n.refused(6, "", "only `balsa restore` brings back") // no peer answers yet
 	n.start(4, "--backup")
 	stop := n.start(5, "--backup")
 	n.eventually("topic create fresh -r 2")
@@ -159,7 +185,7 @@ func TestRestoreOfALateNode(t *testing.T) {
 	}
 
 	// The late node starts by mistake, and its first restore is killed.
-	n.refused(6, "", "only `balsa restore` brings back")
+	n.refused(6, "--archive=", "only `balsa restore` brings back")
 	succeed(t, os.WriteFile(filepath.Join(n.dataDir(6), "restore-unfinished"), nil, 0o600))
 	n.restore(6, "--data-dir "+t.TempDir(), cli.ExitOK, same...)
 	n.restore(6, "--if-needed", cli.ExitOK, same...)
@@ -178,6 +204,7 @@ func TestRestoreOfALateNode(t *testing.T) {
 	moved := t.TempDir()
 	try(t, "", "archive", "copy", "--from", n.archive, "--to", moved)
 	succeed(t, os.Remove(filepath.Join(n.archive, "leases/restore-node-5"))) // its lease tells
+	n.refused(5, twin, "node 5 has already run")
 	for _, archive := range []string{n.archive, moved} {
 		flags := "--archive " + archive + " --data-dir " + t.TempDir()
 		n.restore(5, flags, cli.ExitFailed, "node 5 has already run")

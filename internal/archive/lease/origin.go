@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,8 +67,15 @@ func TakeOrigin(ctx context.Context, s *store.Opened, wanted Origin, ownFolders 
 }
 
 // MarkFirstStart notes that a restored data directory of a node is about to run. token identifies
-// the directory. The error is store.ErrExists if another directory of the node came first.
+// the directory. The error is store.ErrExists if another directory of the node may have run.
 func MarkFirstStart(ctx context.Context, s *store.Opened, node int32, token string) error {
+	marked, err := HasFirstStart(ctx, s, node)
+	if err != nil {
+		return err
+	}
+	if ran, err := MayHaveRun(ctx, s, node); err != nil || ran && !marked { // it has joined empty
+		return cmp.Or(err, store.ErrExists)
+	}
 	won, err := createOnce(ctx, s, firstStartName(node), []byte(token))
 	if err == nil && string(won) != token {
 		return store.ErrExists

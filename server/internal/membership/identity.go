@@ -40,6 +40,8 @@ type identity struct {
 	// ClusterID is empty until the node is registered for the first time. It is also empty in
 	// directories of early versions, until the next start.
 	ClusterID string `json:"cluster_id,omitempty"`
+	// FromBackup says that a restore has made the directory.
+	FromBackup bool `json:"from_backup,omitempty"`
 	// Restored is a random token from a restore until the first start. See Node.FirstStart.
 	Restored string `json:"restored,omitempty"`
 }

@@ -93,17 +93,19 @@ type joins struct {
 	unasked bool                  // see joinRequest
 	refusal atomic.Pointer[error] // see refused
 	// timeout is how long there must be no leader before run asks. 0: it asks at once.
-	timeout  time.Duration
-	host     *raft.Host
-	peers    *peer.Peers
-	dialer   peer.Dialer
-	image    func() *cluster.Image
-	cluster  func() string      // id of this broker's cluster; empty if unknown
-	leader   func() raft.NodeID // of the metadata group
-	inSync   func(raft.NodeID, cluster.TopicID, int32) bool
-	serving  func() bool
-	logger   *slog.Logger
-	problems throttle.LogLines[string]
+	timeout time.Duration
+	host    *raft.Host
+	peers   *peer.Peers
+	dialer  peer.Dialer
+	image   func() *cluster.Image
+	cluster func() string      // id of this broker's cluster; empty if unknown
+	leader  func() raft.NodeID // of the metadata group
+	inSync  func(raft.NodeID, cluster.TopicID, int32) bool
+	serving func() bool
+	// fromBackup says that a restore has made this node, and so its cluster.
+	fromBackup bool
+	logger     *slog.Logger
+	problems   throttle.LogLines[string]
 }
 
 // serve answers a broker that asks to join.
@@ -120,7 +122,7 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 	case r.Ask:
 		answer.Led, answer.Rebuilds = j.leader() != raft.NoNode, answer.Obstacle == ""
 		answer.Registered = answer.Registered || j.lastSaved().Peers[r.Node] != "" // the image may be empty yet
-		answer.Registered = answer.Registered || awaitsRestore(image, r.Node)
+		answer.Registered = answer.Registered || j.awaitsRestore(image, r.Node)
 		return answer, nil
 	case r.Unasked && !j.serving():
 		return joinAnswer{}, errors.New("this node is starting") // its image may lack an obstacle

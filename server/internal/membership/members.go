@@ -58,6 +58,7 @@ func New(c Config) *Members {
 		address:     n.settings.PeerAddress(),
 		seeds:       n.seeds(),
 		unasked:     n.Unasked(),
+		fromBackup:  n.identity.FromBackup,
 		inSync:      c.InSync,
 		host:        c.Host,
 		peers:       c.Peers,

@@ -99,7 +99,7 @@ func (j *joins) obstacle(image *cluster.Image, r joinRequest) string {
 	switch b, registered := image.Brokers[r.Node]; {
 	case image.Unregistered[r.Node] && held == 0:
 		return "it was removed from the cluster"
-	case awaitsRestore(image, r.Node) && thin > 0:
+	case j.awaitsRestore(image, r.Node) && thin > 0:
 		return "only `balsa restore` brings back its " + human.Plural(thin, "partition") + " with one or two replicas"
 	case !registered: // it is new, or a recovery has shut its directory out
 		return ""
@@ -113,10 +113,10 @@ func (j *joins) obstacle(image *cluster.Image, r joinRequest) string {
 	return ""
 }
 
-// awaitsRestore reports whether a node has replicas of a topic, although it has never registered. Only
-// a restore assigns those. Such a node must not begin their groups empty.
-func awaitsRestore(image *cluster.Image, node raft.NodeID) bool {
-	if _, registered := image.Brokers[node]; registered || image.Unregistered[node] {
+// awaitsRestore reports whether a node of a restored cluster has replicas of a topic, although it has
+// never registered. Such a node must not begin their groups empty.
+func (j *joins) awaitsRestore(image *cluster.Image, node raft.NodeID) bool {
+	if _, registered := image.Brokers[node]; !j.fromBackup || registered || image.Unregistered[node] {
 		return false
 	}
 	holds := func(p cluster.Partition) bool { return slices.Contains(p.Original(), node) }

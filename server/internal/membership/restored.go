@@ -51,7 +51,7 @@ func isUsed(fsys vfs.FS, path string) bool {
 // FinishRestore makes a restored data directory that of a node of a cluster. announce says that its
 // first start must be announced, see Node.FirstStart.
 func FinishRestore(fsys vfs.FS, dir string, node raft.NodeID, clusterID string, announce bool) error {
-	id := identity{Version: identityVersion, NodeID: node, ClusterID: clusterID}
+	id := identity{Version: identityVersion, NodeID: node, ClusterID: clusterID, FromBackup: true}
 	if announce {
 		id.Restored = rand.Text()
 	}
