@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"balsa/broker"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/lease"
