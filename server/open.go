@@ -33,9 +33,6 @@ import (
 func (s *Server) open() error {
 	fs, leaders := s.platform.FS, leadership.NewTable(s.node)
 	s.bounds = s.newBounds()
-	if err := s.checkNotAwaited(); err != nil {
-		return err
-	}
 	if err := s.openDataDir(fs); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"time"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/lease"
@@ -62,34 +61,6 @@ func JoinIfSpareOn(ctx context.Context, p platform.Platform, c config.Config) (b
 	}
 	err = prepareJoin(p, c.DataDir, raft.NodeID(c.NodeID))
 	return err == nil, err
-}
-
-// awaitedTimeout bounds the look at the archive in checkNotAwaited.
-const awaitedTimeout = 5 * time.Second
-
-// checkNotAwaited refuses an empty node whose archive shows that its cluster waits for the node's
-// restore. The peers refuse it too, but they may start later. A store that does not answer stops no
-// start.
-func (s *Server) checkNotAwaited() error {
-	c := &s.config
-	if c.ArchiveLocation == "" || len(c.Peers) < 2 || len(c.Join) > 0 {
-		return nil
-	}
-	if has, err := membership.HasData(s.platform.FS, c.DataDir); has || err != nil {
-		return err
-	}
-	archive, err := archiver.OpenStore(s.platform, c.ArchiveLocation, &c.Archive)
-	if err != nil {
-		return fmt.Errorf("archive: %w", err)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), awaitedTimeout)
-	defer cancel()
-	if !archiver.IsAwaited(ctx, archive, c.NodeID, c.Brokers()) {
-		return nil
-	}
-	return fmt.Errorf("node %d has no data, but %s belongs to a restored cluster: "+
-		"only `balsa restore` brings back its partitions. To start it empty all the same, use --join",
-		c.NodeID, archive.Location)
 }
 
 func prepareJoin(p platform.Platform, dir string, node raft.NodeID) error {

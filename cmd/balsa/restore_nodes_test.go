@@ -174,7 +174,6 @@ func TestRestoreOfALateNode(t *testing.T) {
 	n.refused(4, "--archive=", "restored with an archive")
 	n.refused(4, "--archive "+t.TempDir(), "restored with another archive")
 
-	n.refused(6, "", "only `balsa restore` brings back") // no peer answers yet
 	n.start(4, "--backup")
 	stop := n.start(5, "--backup")
 	n.eventually("topic create fresh -r 2")

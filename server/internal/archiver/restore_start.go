@@ -57,13 +57,3 @@ func IsSpare(ctx context.Context, archive *store.Opened, nodes []int32) (bool, e
 	}
 	return missing <= origin.Spare, nil
 }
-
-// IsAwaited reports whether the archive shows that a restored cluster needs the restore of a node.
-func IsAwaited(ctx context.Context, archive *store.Opened, node int32, nodes []int32) bool {
-	if origin, _ := lease.ReadOrigin(ctx, archive); origin == nil {
-		return false
-	}
-	ran, _ := lease.MayHaveRun(ctx, archive, node) // an error counts as true
-	spare, _ := IsSpare(ctx, archive, nodes)
-	return !ran && !spare
-}
