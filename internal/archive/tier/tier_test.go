@@ -167,8 +167,8 @@ func (f *fixture) retain(want log.Offset) {
 	var running sync.WaitGroup
 	p, w := f.Partition(), partition.NewWaiter(1, false)
 	p.Watch(w, -1)
+	start, _, _ := p.Offsets() // before the retention can move it
 	running.Go(func() { f.Manager().Run(ctx) })
-	start, _, _ := p.Offsets()
 	for before := start; start == before; start, _, _ = p.Offsets() {
 		<-w.C()
 	}
