@@ -88,6 +88,9 @@ var changing = []mask{
 	{regexp.MustCompile(`in \d+\.\d+ s`), "in 0.00 s"},
 	{regexp.MustCompile(`orders/\d`), "orders/0"},
 	{regexp.MustCompile(`(?m)^% Reading configuration.*\n?`), ""}, // kcat says so on standard error
+	// A command reports its progress if it takes longer than cli.ProgressInterval.
+	{regexp.MustCompile(`(?m)^((read|checked) [\d.]+ \w+|\S+ records? (read|sent|\(.*\) so far.*))\n`), ""},
+	{regexp.MustCompile(`(?m)^the nodes have been at work for .*\n`), ""},
 	{regexp.MustCompile(`RECEIPT +`), "RECEIPT "},
 	{regexp.MustCompile(`(?m)^A[\w-]{28,} +`), "RECEIPT "},
 	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]{8}\S+ +`), "TIME "},
