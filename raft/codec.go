@@ -69,6 +69,9 @@ type appendHeader struct {
 	// reserve means that the follower must store the batches although its space is low, see
 	// Host.useReserve.
 	reserve bool
+	// ahead means that the request before this one was not answered when this one left. It may arrive
+	// later than this one, see awaitPrevious.
+	ahead bool
 }
 
 // lastIndex returns the index of the request's last entry.
@@ -85,7 +88,7 @@ func (h *appendHeader) Fields(f *wire.Fields) {
 	wire.Fixed64(f, &h.commitIndex)
 	wire.Fixed32(f, &h.count)
 	wire.Fixed64(f, &h.lastTerm)
-	f.Bits(&h.batches, &h.reserve) // a later release may add flags
+	f.Bits(&h.batches, &h.reserve, &h.ahead) // a later release may add flags
 }
 
 // metadataEntry is an entry of the metadata group in an append request.
@@ -100,7 +103,7 @@ func (l *metadataEntry) Fields(f *wire.Fields) {
 }
 
 // decodeAppend decodes the body of an append request. The entries use the memory of body.
-func decodeAppend(from NodeID, body []byte) (GroupID, *hraft.AppendEntriesRequest, error) {
+func decodeAppend(from NodeID, body []byte) (appendHeader, *hraft.AppendEntriesRequest, error) {
 	d := &wire.Decoder{B: body}
 	var h appendHeader
 	h.Fields(d.Fields())
@@ -116,7 +119,7 @@ func decodeAppend(from NodeID, body []byte) (GroupID, *hraft.AppendEntriesReques
 		d.Fail(fmt.Errorf("%w: %d entries in %d bytes", errFrame, h.count, len(d.B)))
 	}
 	if d.Err != nil {
-		return h.group, nil, frameErr(d.Err)
+		return h, nil, frameErr(d.Err)
 	}
 	logs := make([]hraft.Log, h.count)
 	req.Entries = make([]*hraft.Log, h.count)
@@ -135,7 +138,7 @@ func decodeAppend(from NodeID, body []byte) (GroupID, *hraft.AppendEntriesReques
 	if d.End() == nil && h.batches {
 		d.Fail(h.checkTerms(logs))
 	}
-	return h.group, req, frameErr(d.Err)
+	return h, req, frameErr(d.Err)
 }
 
 // checkTerms checks that the entries are those that the leader's library chose, see lastTerm. Terms

@@ -33,12 +33,12 @@ func TestDecodeAppendOfStoredBatches(t *testing.T) {
 	records, all := storedBatches()
 	group := GroupID{Topic: [16]byte{1, 2}, Partition: 3}
 	h := appendHeader{group: group, term: 8, prevIndex: 10, prevTerm: 7, commitIndex: 9, count: 4, lastTerm: 8, batches: true}
-	id, req, err := decodeAppend(2, append(wire.Append(nil, &h), records...))
+	header, req, err := decodeAppend(2, append(wire.Append(nil, &h), records...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if id != group || req.Term != 8 || req.PrevLogEntry != 10 || req.PrevLogTerm != 7 || req.LeaderCommitIndex != 9 {
-		t.Errorf("header: %+v of %v", req, id)
+	if header != h || req.Term != 8 || req.PrevLogEntry != 10 || req.PrevLogTerm != 7 || req.LeaderCommitIndex != 9 {
+		t.Errorf("header: %+v of %v", req, header)
 	}
 	want := []hraft.Log{
 		{Index: 11, Term: 7, Type: hraft.LogCommand, Data: all[0], Extensions: stamped},

@@ -24,7 +24,7 @@ func (t *groupTransport) noticeCommit(s *session, n NodeID, req *hraft.AppendEnt
 		defer f.noticing.Store(false)
 		// The term is checked after the commit index: a later leader may have replaced the entry.
 		if t.awaitCommit(notice.PrevLogEntry) && t.leadsIn(notice.Term) {
-			_ = t.sendEntries(s, n, notice, &hraft.AppendEntriesResponse{})
+			_, _ = t.sendAlone(s, n, notice)
 		}
 	}()
 }

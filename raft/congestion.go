@@ -11,8 +11,6 @@ const (
 	// congestedTrip is the multiple of the shortest round trip from which an append was queued for
 	// most of its time. More appends in flight would then add only delay.
 	congestedTrip = 3
-	// shortestFor is how long the shortest round trip is remembered at least.
-	shortestFor = time.Minute
 	// slotTimeout is how long an append counts as in flight, so that one that hangs blocks no others.
 	slotTimeout = 100 * time.Millisecond
 	// An append waits for the window for liveWait at most. It may wait for catchUpWait if its follower
@@ -28,14 +26,12 @@ const (
 // As in TCP Vegas, the window grows while round trips stay short. So distance and slow fsyncs
 // do not limit it, because the shortest round trip includes them. The zero value is ready.
 type congestionWindow struct {
-	mu       sync.Mutex
+	shortest shortestTrip // of the appends of any size that the node has fsynced
+
+	mu       sync.Mutex // guards the fields below
 	inFlight int
 	extra    int // by how much the window exceeds its least size
 	waiting  []chan struct{}
-
-	shortest time.Duration // of the round trips since rotated; 0: there was none
-	before   time.Duration // the same for the interval before
-	rotated  time.Time
 }
 
 // leastWindow lets large appends use half of the cores, if the other node is like this one.
@@ -83,7 +79,7 @@ func (w *congestionWindow) leave(trip time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	least := leastWindow()
-	switch base := shorter(w.shortest, w.before); {
+	switch base := w.shortest.get(); {
 	case base > 0 && trip > congestedTrip*base:
 		w.extra = max(w.extra-1, 0)
 	case w.inFlight >= least+w.extra:
@@ -95,22 +91,12 @@ func (w *congestionWindow) leave(trip time.Duration) {
 	}
 }
 
-// observe notes the round trip of an append of any size that the node has fsynced.
-func (w *congestionWindow) observe(sent, answered time.Time) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if answered.Sub(w.rotated) > shortestFor {
-		w.shortest, w.before, w.rotated = 0, w.shortest, answered
+// enterWindow gives a large chunk a slot in the window of its node, and reports whether it had to wait.
+func (t *groupTransport) enterWindow(s *session, node NodeID, c *chunk) (waited bool) {
+	if timeout := t.windowTimeout(node, c.header.term, c.records.Bytes); timeout > 0 {
+		c.leave, waited = s.window.acquire(timeout)
 	}
-	w.shortest = shorter(w.shortest, answered.Sub(sent))
-}
-
-// shorter returns the shorter of two times, of which 0 means none.
-func shorter(a, b time.Duration) time.Duration {
-	if a == 0 || b == 0 {
-		return a + b
-	}
-	return min(a, b)
+	return waited
 }
 
 // windowTimeout returns how long an append to node may wait for the window. 0 means that the append

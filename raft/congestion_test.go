@@ -15,7 +15,7 @@ func meanInFlight(partitions int, trip func(inFlight int) time.Duration) int {
 	const appends = 200
 	var w congestionWindow
 	var senders sync.WaitGroup
-	w.observe(time.Now(), time.Now().Add(trip(0)))
+	w.shortest.observe(time.Now(), time.Now().Add(trip(0)))
 	sum := 0
 	for range partitions {
 		senders.Go(func() {

@@ -76,14 +76,23 @@ func (d *deferral) beginPeriod(now time.Time) {
 
 // deferAppend waits for the end of the period if node is a spare follower. It returns for how long.
 func (t *groupTransport) deferAppend(node NodeID, c *chunk) time.Duration {
-	p := t.host.deferral.period.Load()
-	large := c.header.count >= maxAppendEntries || c.records.Bytes >= requestBytes/4
-	if p == nil || large || t.idle.disabled.Load() || !t.isSpare(node, c.header.term, p) {
+	p := t.deferredIn(node, c)
+	if p == nil {
 		return 0
 	}
 	began := time.Now()
 	<-p.over
 	return time.Since(began)
+}
+
+// deferredIn returns the period for whose end a chunk must wait, or nil.
+func (t *groupTransport) deferredIn(node NodeID, c *chunk) *busyPeriod {
+	p := t.host.deferral.period.Load()
+	small := c.records.Bytes > 0 && c.records.Bytes < requestBytes/4 && c.header.count < maxAppendEntries
+	if p == nil || !small || t.idle.disabled.Load() || !t.isSpare(node, c.header.term, p) {
+		return nil
+	}
+	return p
 }
 
 // isSpare reports whether this leader has a majority with followers that are faster than node. If the

@@ -30,6 +30,7 @@ type entryStore struct {
 	parallel    *parallelSync
 	appended    func(bytes int64) // called after each append with the bytes of its records; may be nil
 	storing     func(last uint64) // called before each append with its last entry; may be nil
+	stored      func(last uint64) // the same after it; may be nil
 	// memberChangeLost is called when a change of members could not be stored, see
 	// Group.memberChangeLost. It may be nil.
 	memberChangeLost func(error)
@@ -176,6 +177,9 @@ func (s *entryStore) store(logs []*hraft.Log) error {
 		s.parallel.start(last)
 	} else {
 		s.checkDurable(last)
+	}
+	if s.stored != nil {
+		s.stored(last) // not before parallel.start: an acknowledgement must wait for that fsync
 	}
 	if s.appended != nil {
 		s.appended(recordBytes(a.batches))

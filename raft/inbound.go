@@ -132,13 +132,16 @@ func (in *inbound) dispatch(ctx context.Context, f frame) {
 }
 
 func (in *inbound) append(ctx context.Context, f frame) {
-	g, req, err := decodeAppend(in.caller.from, f.body)
+	h, req, err := decodeAppend(in.caller.from, f.body)
 	if err != nil {
-		in.host.logger.Error("refused entries from a peer", "peer", in.caller.from, "group", g, "err", err)
+		in.host.logger.Error("refused entries from a peer", "peer", in.caller.from, "group", h.group, "err", err)
 		in.respond(f, nil, err)
 		return
 	}
-	group, err := in.host.awaitGroup(ctx, g, openGrace)
+	group, err := in.host.awaitGroup(ctx, h.group, openGrace)
+	if err == nil && h.ahead {
+		err = group.trans.awaitPrevious(ctx, h.prevIndex)
+	}
 	if err != nil {
 		in.respond(f, nil, err)
 		return

@@ -42,7 +42,7 @@ func (in *inbound) greet(ctx context.Context) (bool, error) {
 	in.caller.hello = h
 	answer := hello{from: in.host.node, to: h.from, class: h.class, incarnation: in.host.incarnation}
 	if h.offersRoster {
-		answer.acceptsRoster, answer.cluster = true, in.host.cluster()
+		answer.acceptsRoster, answer.ordersAppends, answer.cluster = true, true, in.host.cluster()
 	}
 	in.respond(f, wire.Append(nil, &answer), nil)
 	if h.offersRoster {

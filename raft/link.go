@@ -226,6 +226,8 @@ type hello struct {
 
 	// The rosters follow if the caller offers its own and the answer accepts it.
 	offersRoster, acceptsRoster bool
+	// ordersAppends is set in the answer of a node that knows appendHeader.ahead.
+	ordersAppends bool
 }
 
 // The flags of a hello share a byte with its class, because nothing can follow the cluster's id.
@@ -233,6 +235,7 @@ type hello struct {
 const (
 	helloOffersRoster  = 0x80
 	helloAcceptsRoster = 0x40
+	helloOrdersAppends = 0x20
 )
 
 const helloMagic = 0x62616c31 // "bal1": the protocol and its version
@@ -252,8 +255,12 @@ func (h *hello) Fields(f *wire.Fields) {
 	if h.acceptsRoster {
 		class |= helloAcceptsRoster
 	}
+	if h.ordersAppends {
+		class |= helloOrdersAppends
+	}
 	if wire.Byte(f, &class); f.Reading() {
-		h.class = class &^ (helloOffersRoster | helloAcceptsRoster)
+		h.class = class &^ (helloOffersRoster | helloAcceptsRoster | helloOrdersAppends)
+		h.ordersAppends = class&helloOrdersAppends != 0
 		h.offersRoster, h.acceptsRoster = class&helloOffersRoster != 0, class&helloAcceptsRoster != 0
 	}
 	wire.Fixed64(f, &h.incarnation)

@@ -34,6 +34,7 @@ func (m *metadataLog) StoreLogs(logs []*hraft.Log) error {
 	defer g.host.stamps.noteWrite()
 	err := m.LogStore.StoreLogs(logs)
 	if err == nil {
+		g.trans.stored.set(logs[len(logs)-1].Index)
 		m.trimmer.stored(logs)
 		return nil
 	}

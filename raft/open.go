@@ -166,10 +166,10 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 	}
 	g.trans = newGroupTransport(h, g.id, g.plog, store, &g.disk)
 	if store != nil {
-		store.storing = g.trans.idle.storing
+		store.storing, store.stored = g.trans.idle.storing, g.trans.stored.set
 	}
 	logs, snaps = brakedLogs{logs, &g.reads, &g.trans.brake}, brakedSnapshots{snaps, &g.trans.brake}
-	g.votes = stable
+	g.votes, g.trans.logs = stable, logs
 	conf.LocalID = hraft.ServerID(h.node.server())
 	conf.Logger = newHclog(g.logger)
 	terms := termKeeper{stable, g.trans.ctx, g.logger}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"balsa/internal/netio"
 	"balsa/internal/timers"
 	"balsa/log"
@@ -38,6 +40,9 @@ type session struct {
 	conns  [linkClasses]*conn
 	done   chan struct{} // closed when any connection broke
 	window congestionWindow
+	// distance is the round trip of heartbeats. They touch no disk, so the shortest is that of the network.
+	distance shortestTrip
+	ahead    *semaphore.Weighted // see aheadBytes
 
 	shared  atomic.Pointer[roster] // this node's roster at the last exchange
 	stamped atomic.Uint64          // the count of its stamp at that time
@@ -183,6 +188,7 @@ func (p *peer) await(ctx context.Context) (*session, error) {
 
 func (p *peer) connect(ctx context.Context, failed int) (*session, error) {
 	s := &session{host: p.host, done: make(chan struct{}), sharing: make(chan struct{}, 1)}
+	s.ahead = semaphore.NewWeighted(aheadBytes)
 	s.shared.Store(p.host.roster.current.Load()) // each greeting sends this one, or a later one
 	for class := range s.conns {
 		c, answer, err := p.dial(ctx, uint8(class), failed)

@@ -10,85 +10,99 @@ import (
 	"balsa/log"
 )
 
-// chunk is one request to a follower. If its entries end within a gap, it has the whole gap. The
-// follower then receives some entries twice, which is harmless.
+// chunk is one request to a follower, and later its answer. If its entries end within a gap, it has the
+// whole gap. The follower then receives some entries twice, which is harmless.
 type chunk struct {
 	header  appendHeader
-	entries []*hraft.Log // those of the library that are not sent yet; the chunk may cover fewer
+	entries []*hraft.Log // those that were chosen for it; it may cover fewer
 	records log.Slice
 	// further is the last entry if the chunk reaches beyond entries, see extent. Otherwise it is nil.
 	further *hraft.Log
+
+	deferred time.Duration // see deferAppend
+	leave    func()        // frees its slot in the congestion window; nil if it has none
+
+	answer   hraft.AppendEntriesResponse
+	answered time.Time
 }
 
-// sendEntries sends the entries of req in chunks of at most requestBytes, one after another.
-//
-// The last chunk may have further entries. Their last one is then added to req, because the library
-// takes the follower's progress from the end of req.Entries.
-func (t *groupTransport) sendEntries(s *session, n NodeID, req *hraft.AppendEntriesRequest,
-	resp *hraft.AppendEntriesResponse,
-) error {
-	c := &chunk{entries: req.Entries, header: appendHeader{
+// newChunk returns a chunk for the first entries of a request. It is not filled yet.
+func (t *groupTransport) newChunk(req *hraft.AppendEntriesRequest) *chunk {
+	return &chunk{entries: req.Entries, header: appendHeader{
 		group: t.group, term: req.Term, prevIndex: req.PrevLogEntry, prevTerm: req.PrevLogTerm, batches: t.plog != nil,
 	}}
-	for {
-		err := t.sendChunk(s, n, c, req.LeaderCommitIndex, resp)
-		c.records.Release()
-		if err != nil || !resp.Success {
-			return err
-		}
-		sent := int(c.header.count)
-		if sent >= len(c.entries) {
-			if c.further != nil {
-				req.Entries = append(req.Entries, c.further)
-			}
-			return nil
-		}
-		c.header.prevIndex, c.header.prevTerm = c.entries[sent-1].Index, c.entries[sent-1].Term
-		c.entries = c.entries[sent:]
+}
+
+// last returns the last entry that the chunk covers, or nil if it has none.
+func (c *chunk) last() *hraft.Log {
+	if c.further != nil || c.header.count == 0 {
+		return c.further
+	}
+	return c.entries[min(int(c.header.count), len(c.entries))-1]
+}
+
+// report rewrites the library's request to what the follower has answered. The library takes the
+// follower's progress from the last of req.Entries, and asks again for any entries after it.
+func (c *chunk) report(req *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) {
+	*resp, req.LeaderCommitIndex = c.answer, c.header.commitIndex
+	if last := c.last(); last != nil {
+		req.Entries = append(req.Entries[:0], last)
 	}
 }
 
-// sendChunk fills a chunk, waits until it may leave, and sends it.
-func (t *groupTransport) sendChunk(s *session, n NodeID, c *chunk, commit uint64,
-	resp *hraft.AppendEntriesResponse,
-) error {
-	if err := t.fill(c, n, commit); err != nil {
+// sendAlone sends one chunk for a request, and returns it with its answer.
+func (t *groupTransport) sendAlone(s *session, n NodeID, req *hraft.AppendEntriesRequest) (*chunk, error) {
+	c := t.newChunk(req)
+	defer c.release()
+	if err := t.prepare(s, n, c, req.LeaderCommitIndex); err != nil {
+		return nil, err
+	}
+	return c, t.send(s, n, c)
+}
+
+// release frees what a chunk holds until its answer has come.
+func (c *chunk) release() {
+	c.records.Release()
+	if c.leave != nil {
+		c.leave()
+	}
+}
+
+// prepare fills a chunk, and waits until it may leave.
+func (t *groupTransport) prepare(s *session, n NodeID, c *chunk, commit uint64) error {
+	// The commit index alone, and the entries of the metadata group, never wait.
+	if err := t.fill(c, n, commit); err != nil || c.records.Bytes == 0 {
 		return err
 	}
-	if c.records.Bytes == 0 { // the commit index alone, or entries of the metadata group
-		return t.exchange(s, n, c, resp)
-	}
-	deferred := t.deferAppend(n, c)
-	if deferred > 0 {
+	if c.deferred = t.deferAppend(n, c); c.deferred > 0 {
 		if err := t.fill(c, n, commit); err != nil {
 			return err
 		}
 	}
 	throttled := t.throttleTo(t.ctx, n, c.records.Bytes)
-	if timeout := t.windowTimeout(n, c.header.term, c.records.Bytes); timeout > 0 {
-		release, waited := s.window.acquire(timeout)
-		defer release()
-		if waited && !throttled {
-			if err := t.fill(c, n, commit); err != nil {
-				return err
-			}
-		}
+	if waited := t.enterWindow(s, n, c); waited && !throttled {
+		return t.fill(c, n, commit)
 	}
+	return nil
+}
+
+// send sends a chunk, waits for the answer, and notes how long that took.
+func (t *groupTransport) send(s *session, n NodeID, c *chunk) error {
 	sent := time.Now()
-	if err := t.exchange(s, n, c, resp); err != nil || !resp.Success {
+	err := t.exchange(s, n, c)
+	if c.answered = time.Now(); err != nil || !c.answer.Success || c.records.Bytes == 0 {
 		return err
 	}
-	answered := time.Now()
-	if hadThem := resp.LastLog >= c.header.lastIndex(); !hadThem && t.plog.FlushesEveryAppend() {
-		s.window.observe(sent, answered)
+	if hadThem := c.answer.LastLog >= c.header.lastIndex(); !hadThem && t.plog.FlushesEveryAppend() {
+		s.window.shortest.observe(sent, c.answered)
 	}
-	t.host.deferral.observe(n, c.records.Bytes, sent, answered)
-	t.checkSpare(n, c.entries[0].Index, deferred)
+	t.host.deferral.observe(n, c.records.Bytes, sent, c.answered)
+	t.checkSpare(n, c.header.prevIndex+1, c.deferred)
 	return nil
 }
 
 // exchange sends a chunk and waits for the answer.
-func (t *groupTransport) exchange(s *session, n NodeID, c *chunk, resp *hraft.AppendEntriesResponse) error {
+func (t *groupTransport) exchange(s *session, n NodeID, c *chunk) error {
 	c.header.reserve = t.host.useReserve(t.group)
 	body := wire.Append(make([]byte, 0, appendHeaderLen), &c.header)
 	if t.plog == nil {
@@ -104,7 +118,7 @@ func (t *groupTransport) exchange(s *session, n NodeID, c *chunk, resp *hraft.Ap
 		return err
 	}
 	defer t.host.pool.Put(answer)
-	*resp, err = decodeAppendResponse(n, answer)
+	c.answer, err = decodeAppendResponse(n, answer)
 	return err
 }
 
@@ -133,7 +147,7 @@ func (t *groupTransport) extent(c *chunk, n NodeID) uint64 {
 	if r == nil {
 		return chosen
 	}
-	last := min(r.LastIndex(), c.header.prevIndex+mostAppendEntries)
+	last := min(t.stored.last.Load(), c.header.prevIndex+mostAppendEntries)
 	// A change of members that is not committed must pass holdBackRemoval.
 	if last <= chosen || t.store.lastChange.Load() > max(chosen, r.CommitIndex()) {
 		return chosen

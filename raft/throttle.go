@@ -46,13 +46,14 @@ func (t *rateLimiter) reserve(now time.Time, n int64) time.Duration {
 	return wait
 }
 
-// throttleTo waits until node may be sent n more bytes, if it is a learner. It reports whether
-// the limit applies.
+// isThrottled reports whether the rate limit applies to node.
+func (t *groupTransport) isThrottled(node NodeID) bool {
+	return t.host.throttle.rate.Load() != 0 && t.isLearner(node)
+}
+
+// throttleTo waits until node may be sent n more bytes. It returns isThrottled.
 func (t *groupTransport) throttleTo(ctx context.Context, node NodeID, n int64) bool {
-	if t.host.throttle.rate.Load() == 0 {
-		return false
-	}
-	if member, voter := t.isMember(node); !member || voter {
+	if !t.isThrottled(node) {
 		return false
 	}
 	if wait := t.host.throttle.reserve(time.Now(), n); wait > 0 {

@@ -35,6 +35,8 @@ type groupTransport struct {
 	group    GroupID
 	plog     *log.Log    // nil for the metadata group
 	store    *entryStore // nil for the metadata group
+	logs     hraft.LogStore
+	stored   storedEntries
 	disk     *diskState
 	requests chan hraft.RPC
 	started  atomic.Pointer[hraft.Raft] // nil until the library has started
@@ -66,6 +68,7 @@ type followerState struct {
 
 	catchUp  catchUp
 	neededAt time.Time // see checkSpare
+	pipeline *pipeline // nil while a goroutine of the library uses it
 
 	position   uint64    // the index of the last position that was sent to the follower
 	positionAt time.Time // when it was sent
@@ -94,8 +97,8 @@ func (t *groupTransport) LocalAddr() hraft.ServerAddress {
 	return hraft.ServerAddress(t.host.node.server())
 }
 
-// AppendEntriesPipeline declines. The library's pipeline sends one request per trigger, which was
-// slower in measurements.
+// AppendEntriesPipeline declines. The library's pipeline merges no appends, and has a goroutine for each
+// follower even while the group is idle. This package has its own, see pipeline.
 func (t *groupTransport) AppendEntriesPipeline(hraft.ServerID, hraft.ServerAddress) (hraft.AppendPipeline, error) {
 	return nil, hraft.ErrPipelineReplicationNotSupported
 }
@@ -150,17 +153,18 @@ func (t *groupTransport) appendTo(node NodeID, req *hraft.AppendEntriesRequest, 
 	if err := t.holdBackRemoval(node, req); err != nil {
 		return err
 	}
-	if err := t.sendEntries(s, node, req, resp); err != nil {
+	c, err := t.sendEntries(s, node, req)
+	if err != nil {
 		return err
 	}
-	answered := time.Now()
+	c.report(req, resp)
 	if err := t.awaitDurable(req, resp); err != nil {
 		return err
 	}
 	if fromJoiner(resp) && !t.isLearner(node) {
 		return t.awaitRemoval(node, req.Term)
 	}
-	t.remember(node, s, req, resp, answered)
+	t.remember(node, s, req, resp, c.answered)
 	if t.plog == nil && resp.Success && len(req.Entries) > 0 {
 		t.noticeCommit(s, node, req)
 	}
