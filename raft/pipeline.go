@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -77,6 +78,11 @@ func (t *groupTransport) sendEntries(s *session, n NodeID, req *hraft.AppendEntr
 		f.pipeline = p
 		return c, nil
 	case oldest.header.ahead:
+		if errors.Is(oldest.err, ErrUnreachable) {
+			t.host.logger.Debug("an append in a pipeline was lost", "group", t.group, "peer", n)
+		} else {
+			t.host.logger.Debug("an append in a pipeline was refused", "group", t.group, "peer", n, "err", oldest.err)
+		}
 		// It may only have come too early. From a refusal the library would conclude that the logs differ.
 		return t.sendAlone(s, n, req)
 	default:

@@ -217,3 +217,20 @@ func (w *World) disturbLinks(s plan.Step, m *machine, random *rand.Rand) healer 
 func (w *World) hasDiskFaults() bool {
 	return w.plan.Has(plan.FailDisk) || w.plan.Has(plan.FullDisk)
 }
+
+// keepDistance delays the links between all nodes, also those that the plan adds, for the whole run.
+func (w *World) keepDistance() {
+	nodes := int32(w.plan.Nodes)
+	for _, s := range w.plan.Steps {
+		if s.Kind == plan.AddNode {
+			nodes++
+		}
+	}
+	for from := range nodes {
+		for to := range nodes {
+			if from != to {
+				w.network.Delay(nodeIP(from+1), nodeIP(to+1), w.plan.Settings.Distance)
+			}
+		}
+	}
+}

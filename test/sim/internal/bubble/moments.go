@@ -101,6 +101,8 @@ var logged = map[string]plan.Moment{
 
 	"lost the majority, stepping down":                           "",
 	"log recovered after a crash":                                "",
+	"an append in a pipeline was lost":                           "",
+	"an append in a pipeline was refused":                        "",
 	"log compacted":                                              "",
 	"resetting the log to the leader's log start":                "",
 	"rebuilding a damaged replica from the other replicas":       "",

@@ -67,6 +67,7 @@ func newWorld(env *work.Env, dir director.Dir, out io.Writer, name string) *Worl
 		w.nodes = append(w.nodes, w.newNode(id+1))
 	}
 	w.members = slices.Clone(w.nodes)
+	w.keepDistance()
 	return w
 }
 

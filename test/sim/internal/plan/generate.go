@@ -65,6 +65,7 @@ func newGenerator(seed uint64) *generator {
 	g.space()
 	g.conflictingTails()
 	g.returningMachine()
+	g.distantNodes()
 	return g
 }
 

@@ -39,6 +39,7 @@ type Plan struct {
 // Settings are those of the machines, the brokers and the topics.
 type Settings struct {
 	Latency       time.Duration
+	Distance      time.Duration `json:",omitempty"` // added to Latency between nodes
 	Fsync         time.Duration
 	Read          time.Duration // of a file; 0: everything is in the page cache
 	DiskSize      int64         // also decides the size of the journal

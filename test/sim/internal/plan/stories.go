@@ -152,3 +152,26 @@ func (g *generator) returningMachine() {
 		g.Steps[i].Seed = g.Steps[first].Seed // the same partition
 	}
 }
+
+// distantNodes puts the nodes of one plan in five so far apart that a partition has several appends in
+// flight. Unless the plan is calm, some of those appends are lost, delayed or refused. The story has random
+// numbers of its own.
+func (g *generator) distantNodes() {
+	if g.Rand = rand.New(rand.NewPCG(g.Seed, 11)); g.IntN(5) != 0 { //nolint:gosec // must be repeatable
+		return
+	}
+	g.Settings.Distance = g.between(5*time.Millisecond, 40*time.Millisecond)
+	w := &g.Work[0]
+	if w.Kind == Stream || w.Kind == Queue {
+		w.Pace = min(w.Pace, g.between(40*time.Millisecond, 80*time.Millisecond))
+	}
+	if g.Calm() {
+		return
+	}
+	for at := g.between(0, 4*time.Second); at < duration; at += g.between(2*time.Second, 6*time.Second) {
+		g.add(Step{
+			At: at, Kind: pick(g.Rand, Reset, Reset, Silence, Delay, FailDisk, FullDisk, PowerCut), Topic: w.Topic,
+			Target: pick(g.Rand, Follower, Follower, Leader), For: g.spread(50*time.Millisecond, time.Second),
+		})
+	}
+}
