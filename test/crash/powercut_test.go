@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/test/bench/distance"
 	"balsa/test/harness"
 	"balsa/test/internal/lossy"
 )
@@ -13,20 +14,40 @@ import (
 // TestPowerCutAll cuts the power of all nodes at once under load. Changes that were not fsynced are
 // lost, except for pages that the kernel happened to write back.
 func TestPowerCutAll(t *testing.T) {
-	powerCuts(t, func(s *suite) []*harness.Node { return s.Cluster.Nodes })
+	powerCuts(t, 0, func(s *suite) []*harness.Node { return s.Cluster.Nodes })
 }
 
 // TestPowerCutOne cuts the power of one node.
 func TestPowerCutOne(t *testing.T) {
-	powerCuts(t, func(s *suite) []*harness.Node {
+	powerCuts(t, 0, func(s *suite) []*harness.Node {
 		victim, _ := s.victim()
 		return []*harness.Node{victim}
 	})
 }
 
-func powerCuts(t *testing.T, choose func(*suite) []*harness.Node) {
+// TestPowerCutAtDistance cuts the power of one or more nodes, while each partition has several appends
+// in flight.
+func TestPowerCutAtDistance(t *testing.T) {
+	powerCuts(t, 50*time.Millisecond, func(s *suite) (victims []*harness.Node) {
+		all := s.Cluster.Nodes
+		for _, i := range s.Rand.Perm(len(all))[:1+s.Rand.IntN(len(all))] {
+			victims = append(victims, all[i])
+		}
+		return victims
+	})
+}
+
+func powerCuts(t *testing.T, roundTrip time.Duration, choose func(*suite) []*harness.Node) {
 	disks := lossy.Disks{}
-	s := newSuite(t, *nodes, disks.Under(t))
+	s := newSuite(t, *nodes, func(o *harness.Options) {
+		disks.Under(t)(o)
+		if roundTrip > 0 {
+			network := distance.New()
+			t.Cleanup(network.Close)
+			network.Set(distance.Layout{RoundTrip: roundTrip})
+			o.Prepare = network.Separate
+		}
+	})
 	s.startLoad()
 	var total lossy.Loss
 	for range *rounds {

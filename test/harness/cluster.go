@@ -27,6 +27,8 @@ type Options struct {
 	DataDir func(id int32) string
 	// Command, if set, returns the command line to run instead of `balsa server`.
 	Command func(n *Node) []string
+	// Prepare, if set, may change the command lines of the initial nodes.
+	Prepare func(*Cluster) error
 }
 
 // Node is one broker.
@@ -66,6 +68,9 @@ func New(o Options) (*Cluster, error) {
 			return nil, err
 		}
 		c.Nodes = append(c.Nodes, n)
+	}
+	if o.Prepare != nil {
+		return c, o.Prepare(c)
 	}
 	return c, nil
 }
