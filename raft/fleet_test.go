@@ -14,6 +14,8 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/vfs"
 )
@@ -29,6 +31,10 @@ type fleet struct {
 	slots     int           // 0: electionSlots
 
 	lose atomic.Pointer[func(lostRequest) bool] // selects requests that never arrive
+	// distance delays the requests to some nodes. Set it before the hosts start.
+	distance map[NodeID]time.Duration
+	// oldHello makes all nodes answer a hello as a release without pipelines does.
+	oldHello bool
 }
 
 // lostRequest is a request on its way to another node.
@@ -145,31 +151,57 @@ func (f *fleet) dial(ctx context.Context, from, to NodeID) (net.Conn, error) {
 	near, relay := net.Pipe()
 	go func() {
 		defer relay.Close()
+		if f.oldHello {
+			answer, _ := readFrame(far, &buffers{}, maxHello)
+			h, _ := decodeHello(answer.body)
+			h.ordersAppends = false
+			answer.body = wire.Append(nil, &h)
+			_, _ = relay.Write(frameBytes(answer))
+		}
 		_, _ = io.Copy(relay, far)
 	}()
 	go func() {
 		defer far.Close()
-		r, pool := lostRequest{from: from, to: to}, &buffers{}
-		for {
-			var err error
-			if r.frame, err = readFrame(relay, pool, maxFrame); err != nil {
-				return
-			}
-			if r.typ == frameHello {
+		r := lostRequest{from: from, to: to}
+		for late := range readAhead(relay, f.distance[to]) {
+			timers.Sleep(f.t.Context(), time.Until(late.due))
+			if r.frame = late.frame; r.typ == frameHello {
 				h, _ := decodeHello(r.body)
 				r.class = h.class
 			}
-			if lose := f.lose.Load(); lose != nil && (*lose)(r) {
-				continue
-			}
-			header := make([]byte, frameHeaderLen)
-			putFrameHeader(header, r.typ, r.id, len(r.body))
-			if _, err := far.Write(append(header, r.body...)); err != nil {
-				return
+			if lose := f.lose.Load(); lose == nil || !(*lose)(r) {
+				_, _ = far.Write(frameBytes(r.frame)) // after an error the other goroutine closes the relay
 			}
 		}
 	}()
 	return near, nil
+}
+
+type lateFrame struct {
+	frame
+	due time.Time
+}
+
+// readAhead reads frames until the connection ends. Each is due after the delay.
+func readAhead(r io.Reader, delay time.Duration) <-chan lateFrame {
+	frames := make(chan lateFrame, 1024)
+	go func() {
+		defer close(frames)
+		for pool := new(buffers); ; {
+			f, err := readFrame(r, pool, maxFrame)
+			if err != nil {
+				return
+			}
+			frames <- lateFrame{f, time.Now().Add(delay)}
+		}
+	}()
+	return frames
+}
+
+func frameBytes(f frame) []byte {
+	header := make([]byte, frameHeaderLen)
+	putFrameHeader(header, f.typ, f.id, len(f.body))
+	return append(header, f.body...)
 }
 
 // loseRequests makes the network lose the selected requests from now on.
