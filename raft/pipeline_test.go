@@ -90,6 +90,7 @@ func TestCommitTakesOneRoundTrip(t *testing.T) {
 		if slowest := d.stream(50, farTrip/7, d.small); slowest != farTrip {
 			t.Errorf("a small entry took %v, want %v", slowest, farTrip)
 		}
+		time.Sleep(2 * quietFor) // beside a quiet partition, large appends wait for the congestion window
 		large := func() *Proposal { return d.propose(requestBytes * 3 / 4) }
 		if slowest := d.stream(20, farTrip/7, large); slowest != farTrip {
 			t.Errorf("a large entry took %v, want %v", slowest, farTrip)
