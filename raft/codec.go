@@ -70,7 +70,7 @@ type appendHeader struct {
 	// Host.useReserve.
 	reserve bool
 	// ahead means that the request before this one was not answered when this one left. It may arrive
-	// later than this one, see awaitPrevious.
+	// later than this one, see arrivals.
 	ahead bool
 }
 

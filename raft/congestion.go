@@ -21,7 +21,7 @@ const (
 
 // congestionWindow limits the large appends that are in flight to one node. Without it they would
 // fill the queues of its disk and processor, and the small appends of quiet partitions would wait
-// behind them. An append that waits here takes later entries along, so less work remains.
+// behind them. Entries accumulate while an append waits here, so later appends are fewer.
 //
 // As in TCP Vegas, the window grows while round trips stay short. So distance and slow fsyncs
 // do not limit it, because the shortest round trip includes them. The zero value is ready.

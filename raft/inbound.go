@@ -139,15 +139,16 @@ func (in *inbound) append(ctx context.Context, f frame) {
 		return
 	}
 	group, err := in.host.awaitGroup(ctx, h.group, openGrace)
-	if err == nil && h.ahead {
-		err = group.trans.awaitPrevious(ctx, h.prevIndex)
-	}
 	if err != nil {
 		in.respond(f, nil, err)
 		return
 	}
-	group.skipTrimmed(req)
-	resp, err := group.deliver(hraft.RPC{Command: req})
+	var resp *hraft.AppendEntriesResponse
+	if h.ahead {
+		resp, err = group.acceptInOrder(ctx, req)
+	} else {
+		resp, err = group.accept(req)
+	}
 	if err != nil {
 		if errors.Is(err, ErrClosed) {
 			f.body = nil // not for reuse: the library may still be writing these bytes to the log
@@ -155,19 +156,27 @@ func (in *inbound) append(ctx context.Context, f frame) {
 		in.respond(f, nil, err)
 		return
 	}
-	r, ok := resp.(*hraft.AppendEntriesResponse)
+	in.respond(f, encodeAppendResponse(nil, resp), nil)
+}
+
+// accept passes a leader's append to the library, and returns the answer for that leader.
+func (g *Group) accept(req *hraft.AppendEntriesRequest) (*hraft.AppendEntriesResponse, error) {
+	g.skipTrimmed(req)
+	answer, err := g.deliver(hraft.RPC{Command: req})
+	if err != nil {
+		return nil, err
+	}
+	resp, ok := answer.(*hraft.AppendEntriesResponse)
 	if !ok {
-		in.respond(f, nil, fmt.Errorf("append answered with %T", resp))
-		return
+		return nil, fmt.Errorf("append answered with %T", answer)
 	}
-	if err := group.trans.correctAnswer(req, r); err != nil {
-		in.respond(f, nil, err)
-		return
+	if err := g.trans.correctAnswer(req, resp); err != nil {
+		return nil, err
 	}
-	if r.Success {
-		group.trans.hasAcked.Store(true)
+	if resp.Success {
+		g.trans.hasAcked.Store(true)
 	}
-	in.respond(f, encodeAppendResponse(nil, r), nil)
+	return resp, nil
 }
 
 // deliver passes a request to its group and waits for the answer.

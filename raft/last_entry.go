@@ -19,11 +19,12 @@ import (
 // number its own entries by a log that no longer exists.
 //
 // No method sets the cache, and the library does not ask the log store for its last entry. So the
-// fields are set by reflection.
+// fields are set by reflection. The transport has such a cache too.
 func (g *Group) correctLastEntry() {
 	r := g.trans.started.Load() // requests reach only a started library
 	mu := libraryField[sync.Mutex](r, "lastLock")
 	index, term := uint64(g.plog.LastIndex()), uint64(g.plog.LastEpoch())
+	g.trans.stored.set(index)
 	mu.Lock()
 	defer mu.Unlock()
 	*libraryField[uint64](r, "lastLogIndex"), *libraryField[uint64](r, "lastLogTerm") = index, term

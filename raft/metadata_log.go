@@ -49,6 +49,7 @@ func (m *metadataLog) StoreLogs(logs []*hraft.Log) error {
 		}
 		err = m.LogStore.StoreLogs(logs)
 	}
+	g.trans.stored.set(logs[len(logs)-1].Index)
 	g.logger.Info("metadata replica continues: the change of members is stored")
 	return nil
 }

@@ -11,12 +11,15 @@ const (
 	// leastGap is the shortest time between two appends of a pipeline, because timers are no finer. A
 	// follower that is nearer than this gets one append at a time.
 	leastGap = time.Millisecond
-	// pipelineDepth is the most appends that a group has in flight to one follower.
+	// pipelineDepth is the most appends that leave in one round trip.
 	pipelineDepth = 32
 	// aheadBytes bounds the appends that all groups together have sent ahead to one node. Each counts
 	// as smallFrame at least. The limit is for each node, so that one that hangs costs the others nothing.
 	aheadBytes = 64 << 20
 )
+
+// errSendAlone means that no pipeline has an answer to a request.
+var errSendAlone = errors.New("the append must be sent alone")
 
 // pipeline has the appends of a group that are in flight to a distant follower.
 //
@@ -26,22 +29,27 @@ const (
 //
 // An append leaves when the one before it would have been answered without the distance. So the follower
 // gets as many appends as on loopback, and a slow disk or a busy processor makes them fewer and larger.
+// That time is an estimate from the last answer. If it is too short, the follower merges the appends (see
+// arrivals), and no more leave while an answer is overdue.
 type pipeline struct {
 	session *session
 	node    NodeID
 	term    uint64
 	flights []*flight // oldest first; each begins where the one before it ends
 
-	sent    time.Time     // when the last append with entries left
-	service time.Duration // the latest round trip of such an append, without the distance
+	next time.Time // when the next append may leave
+
+	// The latest acknowledged append with entries had size bytes. Without the distance, it took service.
+	size    int64
+	service time.Duration
 }
 
 // flight is a chunk in a pipeline. Its goroutine ends with the answer, the session or the group.
 type flight struct {
 	*chunk
-	sent time.Time
-	done chan struct{} // closed when err and the chunk's answer are set
-	err  error
+	started, overdue time.Time
+	done             chan struct{} // closed when err and the chunk's answer are set
+	err              error
 }
 
 func (f *flight) acknowledged() bool {
@@ -55,11 +63,46 @@ func (f *flight) acknowledged() bool {
 
 // sendEntries returns a chunk with the follower's answer to a request. If the follower has acknowledged
 // it, the chunk may end before or after the request's entries, and it may begin after their first.
-func (t *groupTransport) sendEntries(s *session, n NodeID, req *hraft.AppendEntriesRequest) (*chunk, error) {
-	f, p := t.takePipeline(s, n, req)
-	if p == nil {
+func (t *groupTransport) sendEntries(s *session, n NodeID, req *hraft.AppendEntriesRequest) (c *chunk, err error) {
+	if !s.ordersAppends || s.distance.get() < leastGap {
 		return t.sendAlone(s, n, req)
 	}
+	// The pipeline returns to the state that it came from, because forget may replace that meanwhile.
+	// One that does not return is abandoned, and its answers are ignored.
+	t.mu.Lock()
+	f := t.follower(n)
+	p := f.pipeline
+	f.pipeline = nil
+	t.mu.Unlock()
+	err = errSendAlone
+	if p.continuesWith(s, req) {
+		c, err = t.sendPipelined(p, req)
+	}
+	if errors.Is(err, errSendAlone) {
+		p = &pipeline{session: s, node: n, term: req.Term}
+		if c, err = t.sendAlone(s, n, req); err == nil {
+			p.measure(c, c.sent)
+		}
+	}
+	// Only an acknowledgement shows that the logs agree, and that the follower can store entries.
+	if err == nil && c.answer.Success {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		f.pipeline = p
+	}
+	return c, err
+}
+
+// continuesWith reports whether a request begins with the oldest append in flight, if there is one. The
+// pipeline may be nil.
+func (p *pipeline) continuesWith(s *session, req *hraft.AppendEntriesRequest) bool {
+	return p != nil && p.session == s && p.term == req.Term &&
+		(len(p.flights) == 0 || p.flights[0].header.prevIndex == req.PrevLogEntry)
+}
+
+// sendPipelined waits for the answer to a request, and sends later entries meanwhile.
+func (t *groupTransport) sendPipelined(p *pipeline, req *hraft.AppendEntriesRequest) (*chunk, error) {
+	s, n := p.session, p.node
 	if len(p.flights) == 0 {
 		c := t.newChunk(req)
 		if err := t.prepare(s, n, c, req.LeaderCommitIndex); err != nil {
@@ -70,53 +113,27 @@ func (t *groupTransport) sendEntries(s *session, n NodeID, req *hraft.AppendEntr
 	}
 	oldest := p.flights[0]
 	t.keepFull(p)
-	switch <-oldest.done; {
-	case oldest.acknowledged():
-		c := p.takeAcknowledged()
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		f.pipeline = p
-		return c, nil
-	case oldest.header.ahead:
-		if errors.Is(oldest.err, ErrUnreachable) {
-			t.host.logger.Debug("an append in a pipeline was lost", "group", t.group, "peer", n)
-		} else {
-			t.host.logger.Debug("an append in a pipeline was refused", "group", t.group, "peer", n, "err", oldest.err)
-		}
-		// It may only have come too early. From a refusal the library would conclude that the logs differ.
-		return t.sendAlone(s, n, req)
-	default:
-		return oldest.chunk, oldest.err
-	}
-}
-
-// takePipeline returns the pipeline in which a request continues, or nil if the request must go alone. The
-// caller has it to itself. A pipeline that is not put back into the follower's state is abandoned: its
-// answers are ignored.
-func (t *groupTransport) takePipeline(s *session, n NodeID, req *hraft.AppendEntriesRequest,
-) (*followerState, *pipeline) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	f := t.follower(n)
-	p := f.pipeline
-	f.pipeline = nil
+	<-oldest.done
 	switch {
-	case !s.ordersAppends || s.distance.get() < leastGap:
-		return nil, nil
-	case !f.ackedIn(req.Term):
-		return nil, nil // the library may be searching for the place where the logs agree
-	case p == nil || p.session != s || p.term != req.Term,
-		len(p.flights) > 0 && p.flights[0].header.prevIndex != req.PrevLogEntry:
-		p = &pipeline{session: s, node: n, term: req.Term}
+	case oldest.acknowledged():
+		return p.takeAcknowledged(), nil
+	case !oldest.header.ahead:
+		return oldest.chunk, oldest.err
+	case errors.Is(oldest.err, ErrUnreachable):
+		t.host.logger.Debug("an append in a pipeline was lost", "group", t.group, "peer", n)
+	default:
+		// It may only have come too early. From a refusal the library would conclude that the logs differ.
+		t.host.logger.Debug("an append in a pipeline was refused", "group", t.group, "peer", n, "err", oldest.err)
 	}
-	return f, p
+	return nil, errSendAlone
 }
 
 // start adds a chunk, and calls send on a new goroutine.
 func (p *pipeline) start(c *chunk, send func() error) {
-	f := &flight{chunk: c, sent: time.Now(), done: make(chan struct{})}
+	now, distance, service := time.Now(), p.session.distance.get(), p.expect(c)
+	f := &flight{chunk: c, started: now, overdue: now.Add(distance + 2*service), done: make(chan struct{})}
 	if p.flights = append(p.flights, f); c.header.count > 0 {
-		p.sent = f.sent
+		p.next = now.Add(max(service, distance/pipelineDepth))
 	}
 	go func() {
 		defer close(f.done)
@@ -125,22 +142,29 @@ func (p *pipeline) start(c *chunk, send func() error) {
 	}()
 }
 
+// expect estimates how long a chunk takes without the distance. A chunk that is larger than the last
+// acknowledged one counts in proportion, because the link may be narrow.
+func (p *pipeline) expect(c *chunk) time.Duration {
+	known := max(p.size, bulkAppend)
+	return max(p.service, leastGap) * time.Duration(max(c.size, known)) / time.Duration(known)
+}
+
+// measure notes the time of a chunk that was answered.
+func (p *pipeline) measure(c *chunk, started time.Time) {
+	if c.header.count > 0 {
+		p.size, p.service = c.size, c.answered.Sub(started)-p.session.distance.get()
+	}
+}
+
 // takeAcknowledged removes the acknowledged appends at the front, and returns the last of them. There
 // must be one.
 func (p *pipeline) takeAcknowledged() (last *chunk) {
 	for len(p.flights) > 0 && p.flights[0].acknowledged() {
-		f := p.flights[0]
-		if last = f.chunk; f.header.count > 0 {
-			p.service = f.answered.Sub(f.sent) - p.session.distance.get()
-		}
+		last = p.flights[0].chunk
+		p.measure(last, p.flights[0].started)
 		p.flights[0], p.flights = nil, p.flights[1:]
 	}
 	return last
-}
-
-// gap returns the time between two appends.
-func (p *pipeline) gap() time.Duration {
-	return max(p.service, p.session.distance.get()/pipelineDepth, leastGap)
 }
 
 // end returns the index and term of the last entry in flight.
@@ -152,13 +176,13 @@ func (p *pipeline) end() (index, term uint64) {
 	return newest.header.prevIndex, newest.header.prevTerm
 }
 
-// keepFull sends new entries ahead until the oldest append has ended, or no more may be sent.
+// keepFull sends new entries ahead until the oldest append has ended or is overdue, or no more may be sent.
 func (t *groupTransport) keepFull(p *pipeline) {
-	for len(p.flights) < pipelineDepth {
+	for time.Now().Before(p.flights[0].overdue) {
 		var due <-chan time.Time
 		news := t.stored.news()
 		if end, _ := p.end(); t.stored.last.Load() > end {
-			wait := p.gap() - time.Since(p.sent)
+			wait := time.Until(p.next)
 			if wait <= 0 {
 				if !t.sendAhead(p) {
 					return
@@ -190,7 +214,7 @@ func (t *groupTransport) sendAhead(p *pipeline) bool {
 	c := t.newChunk(&req)
 	c.header.ahead = true
 	err := t.fill(c, n, t.started.Load().CommitIndex())
-	cost := max(c.records.Bytes+dataBytes(req.Entries), smallFrame)
+	cost := max(c.size, smallFrame)
 	// The term is checked last: a later leader may have replaced the entries, or raised the commit index.
 	if err != nil || !t.leadsIn(p.term) || t.deferredIn(n, c) != nil || !s.ahead.TryAcquire(cost) {
 		c.release()
@@ -198,7 +222,9 @@ func (t *groupTransport) sendAhead(p *pipeline) bool {
 	}
 	p.start(c, func() error {
 		defer s.ahead.Release(cost)
-		t.enterWindow(s, n, c)
+		if waited := t.enterWindow(s, n, c); waited && !t.leadsIn(p.term) {
+			return ErrNotLeader // the records may be gone, and a failed read would close the connection
+		}
 		return t.send(s, n, c)
 	})
 	return true

@@ -7,8 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	hraft "github.com/hashicorp/raft"
+
 	"balsa/internal/timers"
 	"balsa/log/batch"
+	"balsa/log/vfs"
 )
 
 const farTrip = 20 * time.Millisecond
@@ -76,6 +79,8 @@ func (d *distant) stream(entries int, every time.Duration, propose func() *Propo
 
 func (d *distant) small() *Proposal { return d.propose(1) }
 
+func (d *distant) large() *Proposal { return d.propose(requestBytes * 3 / 4) }
+
 func (d *distant) checkHasAll(node NodeID) {
 	d.t.Helper()
 	if got, want := d.nodes[node].logs[0].DurableIndex(), d.nodes[1].logs[0].LastIndex(); got != want {
@@ -91,8 +96,9 @@ func TestCommitTakesOneRoundTrip(t *testing.T) {
 			t.Errorf("a small entry took %v, want %v", slowest, farTrip)
 		}
 		time.Sleep(2 * quietFor) // beside a quiet partition, large appends wait for the congestion window
-		large := func() *Proposal { return d.propose(requestBytes * 3 / 4) }
-		if slowest := d.stream(20, farTrip/7, large); slowest != farTrip {
+		// The first one shows that the link is wide.
+		d.stream(1, 0, d.large)
+		if slowest := d.stream(20, farTrip/7, d.large); slowest != farTrip {
 			t.Errorf("a large entry took %v, want %v", slowest, farTrip)
 		}
 	})
@@ -148,6 +154,95 @@ func TestSlowFollowerGetsFewerAppends(t *testing.T) {
 		}
 		if n := d.appends[2].Load(); n > entries/4 {
 			t.Errorf("%d entries took %d appends", 2*entries, n)
+		}
+	})
+}
+
+// The leader cannot know it until an answer is overdue, and has sent many appends by then.
+func TestFsyncsBecomeSlow(t *testing.T) {
+	t.Parallel()
+	for _, fsync := range []time.Duration{3 * time.Millisecond, 50 * time.Millisecond, orderGrace * 3 / 4} {
+		synctest.Test(t, func(t *testing.T) {
+			var slow atomic.Bool
+			d := newDistant(t, func(f *fleet) {
+				for _, n := range []NodeID{2, 3} {
+					f.nodes[n].fs = vfs.NewFault(vfs.NewMem(), func(op vfs.Op) vfs.Verdict {
+						if op.Kind == vfs.OpSync && slow.Load() {
+							time.Sleep(fsync)
+						}
+						return vfs.Verdict{}
+					})
+				}
+			})
+			d.stream(100, time.Millisecond, d.small)
+			slow.Store(true)
+			if slowest := d.stream(300, time.Millisecond, d.small); slowest > 2*farTrip+3*fsync {
+				t.Errorf("with fsyncs of %v, an entry took %v", fsync, slowest)
+			}
+			slow.Store(false)
+			time.Sleep(2 * fsync)
+		})
+	}
+}
+
+func TestBurstDoesNotFillANarrowLink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const perAppend = 5 * farTrip
+		d := newDistant(t, nil)
+		d.holdAppends(func(NodeID, appendHeader) bool { return !timers.Sleep(t.Context(), perAppend) })
+		for range 12 {
+			d.large()
+		}
+		for range 12 {
+			time.Sleep(perAppend)
+			budget := d.nodes[1].peer(2).current().ahead
+			if !budget.TryAcquire(aheadBytes - 3*requestBytes) {
+				t.Fatal("more than 3 MiB wait for the link")
+			}
+			budget.Release(aheadBytes - 3*requestBytes)
+		}
+	})
+}
+
+func TestFullFollowerGetsNoPipeline(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, nil)
+		d.nodes[3].group(0).trans.store.space = func() Space { return SpaceLow }
+		d.stream(20, farTrip/7, d.small)
+		before := d.ahead[3].Load()
+		d.stream(100, farTrip/7, d.small)
+		if n := d.ahead[3].Load() - before; n > 0 {
+			t.Errorf("after a refusal, %d appends were sent ahead", n)
+		}
+	})
+}
+
+// A later leader removes the entries of an append while that waits for the congestion window.
+func TestReplacedAppendIsNotSent(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, nil)
+		g, s := d.nodes[1].group(0), d.nodes[1].peer(3).current()
+		last, term := uint64(g.plog.LastIndex()), g.raft.CurrentTerm()
+		d.holdAppends(func(NodeID, appendHeader) bool { return true })
+		for range leastWindow() {
+			s.window.acquire(0)
+		}
+		d.small()
+		time.Sleep(2 * leastGap)
+		d.large()
+		time.Sleep(2 * leastGap)
+		_, err := g.accept(&hraft.AppendEntriesRequest{
+			RPCHeader: rpcHeader(2), Term: term + 1, PrevLogEntry: last, PrevLogTerm: term,
+			Entries: []*hraft.Log{{Index: last + 1, Term: term + 1, Type: hraft.LogNoop}},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if time.Sleep(2 * liveWait); d.nodes[1].peer(3).current() != s {
+			t.Error("the connections to node 3, which all groups share, were closed")
 		}
 	})
 }
@@ -235,7 +330,7 @@ func TestNothingCommitsBehindALostAppend(t *testing.T) {
 
 func TestAppendsToASilentFollowerAreBounded(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ free, want int64 }{{aheadBytes, pipelineDepth - 1}, {3 * smallFrame, 3}} {
+	for _, tt := range []struct{ free, want int64 }{{aheadBytes, 7}, {3 * smallFrame, 3}} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newDistant(t, nil)
 			if !d.nodes[1].peer(3).current().ahead.TryAcquire(aheadBytes - tt.free) {

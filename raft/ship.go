@@ -22,8 +22,9 @@ type chunk struct {
 	deferred time.Duration // see deferAppend
 	leave    func()        // frees its slot in the congestion window; nil if it has none
 
-	answer   hraft.AppendEntriesResponse
-	answered time.Time
+	size           int64 // of its entries, in bytes; it remains when the records are released
+	answer         hraft.AppendEntriesResponse
+	sent, answered time.Time
 }
 
 // newChunk returns a chunk for the first entries of a request. It is not filled yet.
@@ -42,7 +43,8 @@ func (c *chunk) last() *hraft.Log {
 }
 
 // report rewrites the library's request to what the follower has answered. The library takes the
-// follower's progress from the last of req.Entries, and asks again for any entries after it.
+// follower's progress from the last of req.Entries, and asks again for any entries after it. The commit
+// index becomes the one that the follower was told, for remember and noticeCommit.
 func (c *chunk) report(req *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) {
 	*resp, req.LeaderCommitIndex = c.answer, c.header.commitIndex
 	if last := c.last(); last != nil {
@@ -88,15 +90,15 @@ func (t *groupTransport) prepare(s *session, n NodeID, c *chunk, commit uint64) 
 
 // send sends a chunk, waits for the answer, and notes how long that took.
 func (t *groupTransport) send(s *session, n NodeID, c *chunk) error {
-	sent := time.Now()
+	c.sent = time.Now()
 	err := t.exchange(s, n, c)
 	if c.answered = time.Now(); err != nil || !c.answer.Success || c.records.Bytes == 0 {
 		return err
 	}
 	if hadThem := c.answer.LastLog >= c.header.lastIndex(); !hadThem && t.plog.FlushesEveryAppend() {
-		s.window.shortest.observe(sent, c.answered)
+		s.window.shortest.observe(c.sent, c.answered)
 	}
-	t.host.deferral.observe(n, c.records.Bytes, sent, c.answered)
+	t.host.deferral.observe(n, c.records.Bytes, c.sent, c.answered)
 	t.checkSpare(n, c.header.prevIndex+1, c.deferred)
 	return nil
 }
@@ -126,11 +128,12 @@ func (t *groupTransport) exchange(s *session, n NodeID, c *chunk) error {
 // entries along that have arrived meanwhile.
 func (t *groupTransport) fill(c *chunk, n NodeID, commit uint64) error {
 	h := &c.header
-	h.count = uint32(len(c.entries))
+	h.count, c.size = uint32(len(c.entries)), dataBytes(c.entries)
 	if len(c.entries) > 0 && t.plog != nil {
 		if err := t.readRecords(c, t.extent(c, n)); err != nil {
 			return fmt.Errorf("read entries from %d on to replicate: %w", h.prevIndex+1, err)
 		}
+		c.size = c.records.Bytes
 	}
 	// The follower commits up to the smaller of this index and its own last one (raft.go,
 	// appendEntries). But its log may conflict with this one after the entries of this request. So

@@ -37,6 +37,7 @@ type groupTransport struct {
 	store    *entryStore // nil for the metadata group
 	logs     hraft.LogStore
 	stored   storedEntries
+	arrivals arrivals
 	disk     *diskState
 	requests chan hraft.RPC
 	started  atomic.Pointer[hraft.Raft] // nil until the library has started
@@ -68,7 +69,7 @@ type followerState struct {
 
 	catchUp  catchUp
 	neededAt time.Time // see checkSpare
-	pipeline *pipeline // nil while a goroutine of the library uses it
+	pipeline *pipeline // nil while it is in use, and until an append is acknowledged
 
 	position   uint64    // the index of the last position that was sent to the follower
 	positionAt time.Time // when it was sent
