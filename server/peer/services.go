@@ -59,6 +59,8 @@ const (
 	Credit = 50 // gives a partition's leader the credit of a consumer
 	Push   = 51 // pushes records to a consumer's broker
 	Lease  = 52 // renews the lease under which a broker's consumers hold records
+
+	FollowerRead = 53 // as ReadIndex, with the caller as one of the majority
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -122,6 +124,8 @@ var services = [...]rules{
 	Credit: {"Credit", 10 * time.Second, lists, liveProcess},
 	Push:   {"Push", 30 * time.Second, whole, liveProcess},
 	Lease:  {"Lease", 2 * time.Second, small, liveProcess},
+
+	FollowerRead: {"FollowerRead", 3 * time.Second, small, fenced},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the

@@ -34,6 +34,8 @@ type metadataGroup interface {
 	Leadership() raft.Leadership
 	Voters() []raft.NodeID
 	ConfirmLeadership(ctx context.Context, epoch log.Epoch) error
+	FollowedEpoch() (log.Epoch, bool)
+	ConfirmLeadershipFor(ctx context.Context, epoch log.Epoch, follower raft.NodeID) error
 }
 
 // Contact knows whether this node is in contact with its cluster. It implements kafkaerr.Isolation.
@@ -159,7 +161,7 @@ func (c *Contact) catchUp(ctx context.Context) bool {
 	if leader == raft.NoNode {
 		return false
 	}
-	version, err := peer.Call(ctx, c.peers, leader, readIndexService, peer.Empty{})
+	version, err := c.readIndex(ctx, leader)
 	if err != nil {
 		return errors.Is(err, peer.ErrNoService) // of an earlier release: only its life can be proved
 	}
@@ -167,7 +169,41 @@ func (c *Contact) catchUp(ctx context.Context) bool {
 	return err == nil
 }
 
-const readIndexService peer.Service[peer.Empty, metadataVersion] = peer.ReadIndex
+// readIndex returns the controller's version of the metadata. A follower names its epoch, which spares
+// a controller among three voters the round of heartbeats.
+func (c *Contact) readIndex(ctx context.Context, leader raft.NodeID) (metadataVersion, error) {
+	if epoch, ok := c.group.FollowedEpoch(); ok {
+		version, err := peer.Call(ctx, c.peers, leader, followerReadService, followedEpoch(epoch))
+		if !errors.Is(err, peer.ErrNoService) {
+			return version, err
+		}
+	}
+	return peer.Call(ctx, c.peers, leader, readIndexService, peer.Empty{})
+}
+
+const (
+	readIndexService    peer.Service[peer.Empty, metadataVersion]    = peer.ReadIndex
+	followerReadService peer.Service[followedEpoch, metadataVersion] = peer.FollowerRead
+)
+
+// followedEpoch is the caller's raft.Group.FollowedEpoch in the metadata group.
+type followedEpoch log.Epoch
+
+// Fields implements peer.Message.
+func (e *followedEpoch) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.Int(f, e)
+}
+
+// serveFollower is serve for a caller that counts for the majority, if it follows this node's epoch.
+func (c *Contact) serveFollower(ctx context.Context, from raft.NodeID, e followedEpoch) (metadataVersion, error) {
+	l := c.group.Leadership()
+	if l != (raft.Leadership{Leader: c.peers.Node(), Epoch: log.Epoch(e), Ready: true}) {
+		return c.serve(ctx, from, peer.Empty{})
+	}
+	version := c.machine.Image().Version
+	return metadataVersion(version), c.group.ConfirmLeadershipFor(ctx, l.Epoch, from)
+}
 
 // serve returns the version of the metadata if a majority confirms that this node leads it.
 func (c *Contact) serve(ctx context.Context, _ raft.NodeID, _ peer.Empty) (metadataVersion, error) {

@@ -28,6 +28,8 @@ type contactNode struct {
 	silent  []raft.NodeID
 	deposed bool
 	leads   bool
+	follows log.Epoch // 0: it is a joiner
+	beats   int       // rounds of heartbeats
 }
 
 func newContactNode(t *testing.T, network *peertest.Network, id raft.NodeID) *contactNode {
@@ -55,7 +57,7 @@ func (n *contactNode) set(change func()) {
 }
 
 func (n *contactNode) Leadership() (l raft.Leadership) {
-	n.set(func() { l = raft.Leadership{Leader: n.leader, Ready: true} })
+	n.set(func() { l = raft.Leadership{Leader: n.leader, Epoch: 2, Ready: true} })
 	return l
 }
 
@@ -63,12 +65,19 @@ func (*contactNode) Voters() []raft.NodeID { return []raft.NodeID{1, 2, 3} }
 
 func (n *contactNode) ConfirmLeadership(context.Context, log.Epoch) (err error) {
 	n.set(func() {
-		if n.deposed {
+		if n.beats++; n.deposed {
 			err = raft.ErrNotLeader
 		}
 	})
 	return err
 }
+
+func (n *contactNode) FollowedEpoch() (epoch log.Epoch, ok bool) {
+	n.set(func() { epoch = n.follows })
+	return epoch, epoch != 0
+}
+
+func (*contactNode) ConfirmLeadershipFor(context.Context, log.Epoch, raft.NodeID) error { return nil }
 
 func (n *contactNode) apply(index log.Index) {
 	entry := cluster.Entry{Base: n.machine.Image().Version}
@@ -124,6 +133,34 @@ func TestConfirmWaitsForTheVersionOfTheController(t *testing.T) {
 			t.Errorf("by a deposed controller: %v", err)
 		}
 	})
+}
+
+func TestFollowerSparesTheHeartbeats(t *testing.T) {
+	for name, c := range map[string]struct {
+		follows       log.Epoch
+		oldController bool
+		beats         int
+	}{
+		"a follower":                     {follows: 2},
+		"a follower of an earlier epoch": {follows: 1, beats: 1},
+		"a joiner":                       {beats: 1},
+		"a controller of release 0.4":    {follows: 2, oldController: true, beats: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			network := &peertest.Network{}
+			controller, n := newContactNode(t, network, 1), newContactNode(t, network, 3)
+			if !c.oldController {
+				peer.Handle(controller.peers, followerReadService, controller.serveFollower)
+			}
+			n.set(func() { n.follows = c.follows })
+			controller.apply(7)
+			time.AfterFunc(time.Second, func() { n.apply(7) })
+			err := n.Confirm(t.Context())
+			if version := n.machine.Image().Version; err != nil || version != 7 || controller.beats != c.beats {
+				t.Errorf("%s: version %d after %d heartbeats: %v", name, version, controller.beats, err)
+			}
+		})
+	}
 }
 
 func TestConfirmOutlastsAShortIsolation(t *testing.T) {

@@ -20,6 +20,7 @@ func messages() []messagetest.Example {
 		{Name: "announcement of leaders", Hex: "01010203000000000000000000000000ff0000000700000009", Message: (*leaderships)(&led)},
 		{Name: "question for leaders", Hex: "01", Message: &leaderships{}},
 		{Name: "answer to an announcement", Hex: "", Message: new(leaderships)},
+		{Name: "followed epoch", Hex: "0112", Message: new(followedEpoch(9))},
 		{Name: "version of the metadata", Hex: "000000000000012c", Message: &version},
 		{
 			Name:    "outages",
@@ -51,6 +52,7 @@ func TestMessagesAreThoseOfEarlierReleases(t *testing.T) { messagetest.Golden(t,
 
 func TestMessagesRefuseGarbage(t *testing.T) {
 	messagetest.Garbage(t, map[peer.Message][]string{
+		new(followedEpoch):   {"", "01", "0212"},
 		new(election):        {"", "000000", "00000001", "0000000109", "000000010107"},
 		new(replicas):        {"", "0101", "02"},
 		new(isrRequest):      {"", "0101", "02"},

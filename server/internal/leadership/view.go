@@ -104,6 +104,7 @@ func New(c Config) *View {
 		peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive, found: c.Relay.setRoutes,
 	}
 	peer.Handle(c.Peers, readIndexService, v.Contact.serve)
+	peer.Handle(c.Peers, followerReadService, v.Contact.serveFollower)
 	peer.Handle(c.Peers, hearsayService, v.hearsay.serve)
 	peer.Handle(c.Peers, leadersService, c.Table.serve)
 	peer.Handle(c.Peers, outagesService, v.Outages.serve)
