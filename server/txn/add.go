@@ -65,15 +65,38 @@ func (l *Leader) giveUp(a *active, w *waiting) {
 
 // addWaiting decides the waiting requests.
 func (l *Leader) addWaiting(a *active, now time.Time) {
-	if len(a.waiting) == 0 {
-		return
+	if len(a.waiting) > 0 {
+		l.add(a.id, l.takeWaiting(a), now)
 	}
+}
+
+// beginNext returns the records that begin a transaction after a complete one, and the waiting requests
+// that they answer. If a request may be refused, it leaves all of them to addWaiting: a refusal must
+// rest on a committed state.
+func (l *Leader) beginNext(a *active, complete *stored, now time.Time) ([]record, []*waiting) {
+	added := map[Partition]struct{}{}
+	for _, w := range a.waiting {
+		if complete.mayAdd(w.ProducerID, w.Epoch) != nil {
+			return nil, nil
+		}
+		for _, p := range w.Partitions {
+			added[p] = struct{}{}
+		}
+	}
+	if len(a.waiting) == 0 || complete.partitionGrowth(len(added)) > 0 {
+		return nil, nil
+	}
+	requests := l.takeWaiting(a)
+	return addRecords(a.id, complete, requests, added, now), requests
+}
+
+func (l *Leader) takeWaiting(a *active) []*waiting {
 	requests := a.waiting
 	a.waiting = nil
 	for _, w := range requests {
 		l.timers.Cancel(&w.timer)
 	}
-	l.add(a.id, requests, now)
+	return requests
 }
 
 // add decides requests for one transactional id and requests one write for all of them. No other

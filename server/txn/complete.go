@@ -12,13 +12,20 @@ import (
 // available.
 const retryPause = 100 * time.Millisecond
 
-// Completed is called when all markers of a Completion are written.
+// Completed is called when all markers of a Completion are written. The same write begins the
+// next transaction, if its producer waits for that.
 func (l *Leader) Completed(now time.Time, transactionalID string) {
 	a, t := l.active[transactionalID], l.state.transactions[transactionalID]
 	if a == nil || a.writing || !a.completing || !t.prepared() {
 		return
 	}
-	l.write(a.id, []record{transactionChanged{a.id, t.completed(now.UnixMilli())}}, func(now time.Time, err *kerr.Error) {
+	complete := &stored{Transaction: t.completed(now.UnixMilli())}
+	begin, begun := l.beginNext(a, complete, now)
+	records := append([]record{transactionChanged{a.id, complete.Transaction}}, begin...)
+	l.write(a.id, records, func(now time.Time, err *kerr.Error) {
+		for _, w := range begun {
+			w.reply(err)
+		}
 		if err != nil && !l.closed {
 			l.timers.Schedule(&a.deadline, now.Add(retryPause))
 		}
