@@ -69,6 +69,7 @@ func (s *Server) amqpConfig() amqpserver.Config {
 		Contact:   s.leaders.Contact,
 		Alive:     s.leaders.Alive,
 		HasLeader: s.leaders.HasLeader,
+		Replica:   s.manager.Group,
 		Peers:     s.peers,
 		Shares:    s.remote.ShareStates,
 		Push:      s.frontEnds.push,

@@ -3,11 +3,16 @@ package amqpserver
 import (
 	"math"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
+
 	"balsa/internal/amqp"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 	"balsa/protocol/queue"
+	"balsa/raft"
+	"balsa/server/cluster"
 )
 
 // backlog counts the messages of a queue that no consumer holds.
@@ -18,8 +23,53 @@ type backlog struct {
 
 func (b *backlog) add(n int64) { b.ready = uint32(min(int64(b.ready)+max(n, 0), math.MaxUint32)) }
 
+// countDeclared is countWaiting for a declaration, which programs repeat often. It asks the leaders of the
+// partitions itself, because the way through the group's coordinator takes two more round trips.
+func (c *conn) countDeclared(name routing.Name) (backlog, *amqp.Error) {
+	n, ok := c.askLeaders(name.Topic())
+	if !ok {
+		return c.countWaiting(name)
+	}
+	if c.server.state().Queue(name.Topic()) != nil { // its first declaration may have been interrupted
+		c.server.listings.add(outboxKey{c.client, name.Topic()}, listing{})
+	}
+	return n, nil
+}
+
+// askLeaders returns the ready messages of a queue. ok is false unless the client may see the group,
+// and each partition answers with the group's state.
+func (c *conn) askLeaders(group string) (n backlog, ok bool) {
+	s, image, rights := c.server, c.server.Machine.Image(), c.server.Rights(c.caller)
+	if s.Resolver.Routing(image).Kind(group) != routing.QueueTopic || s.Contact.Isolated() ||
+		!rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group) ||
+		!rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, group) {
+		return n, false
+	}
+	var partitions []cluster.TopicPartition
+	var confirming errgroup.Group
+	for _, t := range c.topicsOf(image, group, kmsg.ACLOperationDescribe) {
+		for i := range int32(len(t.Partitions)) {
+			partitions = append(partitions, cluster.TopicPartition{Topic: t.ID, Partition: i})
+			g := s.Replica(raft.GroupID{Topic: t.ID, Partition: i})
+			if g == nil {
+				continue
+			}
+			if l := g.Leadership(); l.Leader == raft.NodeID(s.Process.Node) { // this node may be cut off
+				confirming.Go(func() error { return g.ConfirmLeadership(s.life, l.Epoch) })
+			}
+		}
+	}
+	ok = true
+	for _, p := range s.Shares.Describe(s.life, group, false, partitions) {
+		ok = ok && p.Err == nil && p.Start >= 0
+		n.add(p.Lag - p.InFlight - p.Delayed)
+	}
+	return n, confirming.Wait() == nil && ok
+}
+
 // countWaiting returns the backlog of a queue. It waits through a failover.
 func (c *conn) countWaiting(name routing.Name) (backlog, *amqp.Error) {
+	c.awaitListing(name.Topic())
 	var n backlog
 	var err error
 	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {

@@ -94,7 +94,7 @@ func (ch *channel) ensureQueue(name routing.Name, m *amqp.QueueDeclare) (waiting
 	case err != nil:
 	case existed:
 		ch.catchUp(name)
-		waiting, err = c.countWaiting(name)
+		waiting, err = c.countDeclared(name)
 	case !s.isStream(name):
 		err = queueError(name, c.client.Queues.Subscribe(s.life, topic, topic))
 	}
@@ -135,6 +135,7 @@ func (ch *channel) purge(m *amqp.QueuePurge) *amqp.Error {
 	if refused = cmp.Or(refused, ch.server.refuseStream(name, "queue.purge")); refused != nil {
 		return refused
 	}
+	ch.conn.awaitListing(name.Topic())
 	n, err := ch.conn.client.Queues.PurgeWaiting(ch.server.life, name.Topic())
 	return ch.answer(queueError(name, err), m.NoWait, &amqp.QueuePurgeOK{Messages: uint32(min(n, math.MaxUint32))})
 }

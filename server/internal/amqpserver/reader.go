@@ -50,13 +50,12 @@ func (r *reader) currentRules() deliveryRules {
 	return r.rules
 }
 
-// topics returns the queue's topic, and the topics of its subscriptions that the client may read.
-func (r *reader) topics(image *cluster.Image) (all []*cluster.Topic) {
-	c, own := r.channel.conn, r.queue.Topic()
+// topicsOf returns a queue's own topic, and the topics of its subscriptions for which the client has a right.
+func (c *conn) topicsOf(image *cluster.Image, own string, right kmsg.ACLOperation) (all []*cluster.Topic) {
 	for config := range image.GroupConfigs[own] {
 		name, filters := strings.CutPrefix(config, cluster.ShareFilterPrefix)
 		if t := image.TopicsByName[name]; filters && t != nil && name != own &&
-			c.server.Rights(c.caller).May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, name) {
+			c.server.Rights(c.caller).May(right, kmsg.ACLResourceTypeTopic, name) {
 			all = append(all, t)
 		}
 	}
@@ -67,7 +66,8 @@ func (r *reader) topics(image *cluster.Image) (all []*cluster.Topic) {
 // open opens the sessions that an image asks for, and closes the others. The image has the queue. The
 // caller holds conn.mu.
 func (r *reader) open(image *cluster.Image, to push.Consumer) *amqp.Error {
-	c, topics := r.channel.conn, r.topics(image)
+	c := r.channel.conn
+	topics := c.topicsOf(image, r.queue.Topic(), kmsg.ACLOperationRead)
 	opened := make([]int, len(topics))
 	r.sessions = slices.DeleteFunc(r.sessions, func(s *push.Session) bool {
 		i := slices.IndexFunc(topics, func(t *cluster.Topic) bool { return t.ID == s.Topic.ID })

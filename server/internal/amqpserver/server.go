@@ -39,6 +39,7 @@ type Config struct {
 	Alive     func(raft.NodeID) bool
 	Refuses   func(raft.NodeID) bool // see push.Config
 	HasLeader func(raft.GroupID) bool
+	Replica   func(raft.GroupID) *raft.Group // returns nil if this node has none
 	Peers     *peer.Peers
 	Shares    coordinator.ShareStates
 	Push      *push.Service
@@ -101,6 +102,7 @@ type Server struct {
 	inflating                   chan struct{} // a semaphore: see streamReader.pass
 
 	outboxes    batcher[outboxKey, outgoing]
+	listings    batcher[outboxKey, listing]
 	settlements batcher[*channel, settlement]
 	operations  batcher[*Client, operation]  // nil: those of the broker
 	replies     batcher[string, *publishing] // by address
@@ -127,7 +129,7 @@ func New(c Config) *Server {
 	s.life, s.end = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.outboxes.flush, s.settlements.flush = s.store, (*channel).settle
-	s.operations.flush, s.replies.flush = s.decide, s.sendReplies
+	s.operations.flush, s.replies.flush, s.listings.flush = s.decide, s.sendReplies, s.list
 	peer.Handle(c.Peers, repliesService, s.serveReplies)
 	peer.Handle(c.Peers, holdersService, s.serveHolders)
 	s.traffic.follow(c.Machine.Image)

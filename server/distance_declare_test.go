@@ -1,0 +1,75 @@
+package server
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/protocol/queue"
+	"balsa/server/cluster"
+	"balsa/server/share"
+	"balsa/test/harness/amqpclient"
+)
+
+// wantListed checks that commands see the group of a queue, when the background work has ended.
+func (d *distantCluster) wantListed(name string) {
+	d.Helper()
+	time.Sleep(time.Second)
+	groups, err := queue.New(d.nodes[0].Client(d.nodes[0].self())).Describe(d.Context(), name)
+	if d.must(err); len(groups[name][name]) != 1 {
+		d.Errorf("the coordinator lists %v for queue %s", groups, name)
+	}
+}
+
+func TestDeclaringAgainTakesOneRoundTrip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		for i, s := range d.nodes {
+			c := d.connect(s)
+			c.Do(&amqp.QueueDeclare{Queue: "jobs"})
+			d.must(c.Publish(amqpclient.Message{Key: "jobs"}))
+			for _, passive := range []bool{false, true} {
+				d.wantTrips(s, "queue.declare", 1, func() {
+					ok := c.Do(&amqp.QueueDeclare{Queue: "jobs", Passive: passive}).Method.(*amqp.QueueDeclareOK)
+					if int(ok.Messages) != i+1 {
+						t.Errorf("node %d counts %d messages, want %d", s.node, ok.Messages, i+1)
+					}
+				})
+			}
+		}
+	})
+}
+
+func TestLeaderThatIsCutOffCountsNoMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		d.connect(d.nodes[0]).Do(&amqp.QueueDeclare{Queue: "jobs"})
+		s := d.leaderOf("jobs")
+		c := d.connect(s)
+		c.Do(&amqp.QueueDeclare{Queue: "jobs"})
+		d.must(s.leaders.Contact.Confirm(t.Context()))
+		d.silent.Store(int32(s.node))
+		if a, err := c.Call(&amqp.QueueDeclare{Queue: "jobs"}); err == nil {
+			t.Errorf("got %+v", a.Method)
+		}
+		d.silent.Store(0)
+	})
+}
+
+// The first declaration ended after the partition had got its state.
+func TestDeclarationCompletesAnInterruptedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		s := d.nodes[0]
+		_, err := routing.Do(t.Context(), s.Client(s.self()).Request, routing.Operation{
+			Entry: &routing.Queue{Name: routing.Name{VHost: "/", Name: "jobs"}},
+		})
+		d.must(err)
+		partitions := []cluster.TopicPartition{d.partitionOf("jobs")}
+		d.must(s.remote.ShareStates.Initialize(t.Context(), "jobs", share.Epoch{}, partitions)[0])
+		d.connect(s).Do(&amqp.QueueDeclare{Queue: "jobs"})
+		d.wantListed("jobs")
+	})
+}
