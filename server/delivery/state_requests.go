@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/server/share"
 )
@@ -102,7 +103,10 @@ func (e *Engine) fence(request *entry) (needed bool, err error) {
 		return false, fmt.Errorf("%w: request %v about share group %q is older than request %v",
 			kerr.FencedStateEpoch, request.epoch, request.group, latest)
 	}
-	return !exists || changing || request.op != opInitialise || latest != request.epoch, nil
+	// A state without a shard keeps its epoch, because its members would take a new one for a reset. No
+	// late deletion needs fencing: a coordinator initialises again only after it has deleted this state.
+	keepsEpoch := latest == request.epoch || latest.Shard == queueing.NoShard || request.epoch.Shard == queueing.NoShard
+	return !exists || changing || request.op != opInitialise || !keepsEpoch, nil
 }
 
 // Progress describes how far a share group is.

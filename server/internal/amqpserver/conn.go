@@ -43,9 +43,10 @@ type conn struct {
 	closing   bool       // the last frame was sent
 	output    output
 	channels  map[uint16]*channel
-	executors int                 // goroutines of channels
-	exclusive map[string]struct{} // topics of its exclusive queues
-	blockedBy int                 // outboxes that wait for disk space
+	executors int                  // goroutines of channels
+	exclusive map[string]struct{}  // topics of its exclusive queues
+	storing   map[string]*consumer // by topic: see storeAhead
+	blockedBy int                  // outboxes that wait for disk space
 	memory
 }
 
@@ -226,6 +227,7 @@ func (c *conn) release() {
 	topics := slices.Sorted(maps.Keys(c.exclusive))
 	c.exclusive = nil
 	c.mu.Unlock()
+	c.awaitListing(topics...)
 	var ops []routing.Operation
 	for _, topic := range topics {
 		if q := c.server.state().Queue(topic); q != nil && q.Exclusive == c.id {

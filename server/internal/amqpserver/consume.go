@@ -106,6 +106,10 @@ func (ch *channel) register(sub *consumer) *amqp.Error {
 	s.mu.Lock()
 	s.consumers[sub.entry.ID.Number] = ch.conn // first, or a sweep would remove the entry
 	s.mu.Unlock()
+	if ch.conn.storeAhead(sub) {
+		return nil
+	}
+	ch.conn.awaitConsumer(sub.queue)
 	err := ch.conn.declare(sub.entry.Queue, &sub.entry)
 	if err != nil {
 		ch.unregister(sub)
@@ -118,6 +122,10 @@ func (ch *channel) unregister(consumers ...*consumer) {
 	s := ch.server
 	var ops []routing.Operation
 	for _, sub := range consumers {
+		ch.conn.awaitConsumer(sub.queue)
+		if q := s.state().Queue(sub.queue.Topic()); q.IsExclusive() && q.AutoDelete {
+			ch.conn.awaitListing(sub.queue.Topic())
+		}
 		if s.state().Has(&sub.entry) {
 			ops = append(ops, routing.Operation{Verb: routing.Delete, Entry: &sub.entry})
 		}
@@ -167,7 +175,7 @@ func (c *consumer) follow(image *cluster.Image, wasAway bool) {
 		return
 	}
 	wasActive := c.active
-	if c.active = image.Routing.Active(&c.entry); c.active || image.Routing.Has(&c.entry) {
+	if c.active = image.Routing.Active(&c.entry) || c.isAhead(image); c.active || image.Routing.Has(&c.entry) {
 		if err := c.start(image); err != nil {
 			c.stop()
 			ch.failLater(err, consumeID)

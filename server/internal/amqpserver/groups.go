@@ -3,6 +3,12 @@ package amqpserver
 import (
 	"context"
 	"slices"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/routing"
+	"balsa/server/cluster"
+	"balsa/server/share"
 )
 
 // A queue works as soon as its partitions have the state of its group. Commands also need the group's
@@ -39,4 +45,19 @@ func (c *conn) awaitListing(topics ...string) {
 	for _, topic := range topics {
 		c.server.listings.wait(ctx, outboxKey{c.client, topic})
 	}
+}
+
+// subscribe gives a new queue its group. The only partition of an exclusive queue is on this node, so
+// the state of that group takes no round trip.
+func (c *conn) subscribe(name routing.Name) *amqp.Error {
+	s, topic := c.server, name.Topic()
+	image := s.Machine.Image()
+	if q := image.Routing.Queue(topic); q != nil && q.Exclusive == c.id {
+		partitions := []cluster.TopicPartition{{Topic: image.TopicsByName[topic].ID}}
+		if s.Shares.Initialize(s.life, topic, share.Epoch{Shard: queueing.NoShard, Number: 1}, partitions)[0] == nil {
+			s.listings.add(outboxKey{c.client, topic}, listing{isNew: true})
+			return nil
+		}
+	}
+	return queueError(name, c.client.Queues.Subscribe(s.life, topic, topic))
 }

@@ -71,25 +71,33 @@ func (s *Server) decide(client *Client, batch []operation) {
 // change runs an operation for the client. Programs repeat their declarations often, so this node
 // answers by itself if nothing changes.
 func (c *conn) change(verb routing.Verb, entry routing.Entry) *amqp.Error {
-	s := c.server
-	state, err := s.recentState()
-	if err != nil {
-		return err
-	}
-	rights := s.Rights(c.caller)
-	op, err := state.Authorize(routing.Operation{Verb: verb, Entry: entry, Connection: c.id},
-		rights, s.Owners.RoutingOwner(c.caller.Principal, c.caller.Host))
-	if err != nil {
-		c.audit(rights)
-		return err
-	}
-	if plan, err := state.Decide(op); err != nil || plan.Empty() {
+	op, needed, err := c.decide(verb, entry)
+	if !needed {
 		return err
 	}
 	if _, isConsumer := entry.(*routing.Consumer); isConsumer {
-		return s.do(nil, op) // in one order with its removal
+		return c.server.do(nil, op) // in one order with its removal
 	}
-	return s.do(c.client, op)
+	return c.server.do(c.client, op)
+}
+
+// decide checks an operation of the client by this node's metadata. needed says that it is allowed,
+// and changes something.
+func (c *conn) decide(verb routing.Verb, entry routing.Entry) (op routing.Operation, needed bool, _ *amqp.Error) {
+	s := c.server
+	state, err := s.recentState()
+	if err != nil {
+		return op, false, err
+	}
+	rights := s.Rights(c.caller)
+	op, err = state.Authorize(routing.Operation{Verb: verb, Entry: entry, Connection: c.id},
+		rights, s.Owners.RoutingOwner(c.caller.Principal, c.caller.Host))
+	if err != nil {
+		c.audit(rights)
+		return op, false, err
+	}
+	plan, err := state.Decide(op)
+	return op, err == nil && !plan.Empty(), err
 }
 
 // require refuses a client that lacks one of some rights.

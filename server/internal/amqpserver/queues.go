@@ -46,6 +46,7 @@ const catchUpTimeout = 3 * time.Second
 // at once, even without confirms.
 func (ch *channel) catchUp(queue routing.Name) {
 	s := ch.server
+	ch.conn.awaitConsumer(queue)
 	ctx, cancel := context.WithTimeout(s.life, catchUpTimeout)
 	defer cancel()
 	if s.counts.fullDisks.Load() == 0 {
@@ -96,7 +97,7 @@ func (ch *channel) ensureQueue(name routing.Name, m *amqp.QueueDeclare) (waiting
 		ch.catchUp(name)
 		waiting, err = c.countDeclared(name)
 	case !s.isStream(name):
-		err = queueError(name, c.client.Queues.Subscribe(s.life, topic, topic))
+		err = c.subscribe(name)
 	}
 	if err != nil {
 		return waiting, err
@@ -146,6 +147,7 @@ func (ch *channel) deleteQueue(m *amqp.QueueDelete) *amqp.Error {
 	if err != nil {
 		return err
 	}
+	c.awaitConsumer(name)
 	state, err := c.stateFor(routing.May(kmsg.ACLOperationDelete, name))
 	if err != nil {
 		return err

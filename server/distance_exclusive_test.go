@@ -1,0 +1,143 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/test/harness/amqpclient"
+)
+
+func TestExclusiveQueueTakesThreeRoundTrips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		for i, s := range d.nodes {
+			c, other, name := d.connect(s), d.connect(d.nodes[(i+1)%3]), fmt.Sprint("replies", i)
+			limited := amqp.Table{}.With("x-max-length", int32(1))
+			d.wantTrips(s, "queue.declare", 3, func() {
+				c.Do(&amqp.QueueDeclare{Queue: name, Exclusive: true, Arguments: limited})
+			})
+			d.must(c.Publish(amqpclient.Message{Key: name, Body: "dropped"}))
+			d.must(other.Publish(amqpclient.Message{Key: name, Body: "first"}))
+			c.Do(&amqp.BasicConsume{Queue: name})
+			d.wantDelivery(c, "first")
+			d.wantListed(name)
+		}
+	})
+}
+
+// connectPublisher returns a connection that has its producer id, for which a first message waits.
+func (d *distantCluster) connectPublisher(s *Server) *amqpclient.Conn {
+	d.Helper()
+	c := d.connect(s)
+	c.Do(&amqp.QueueDeclare{Queue: "first"})
+	d.must(c.Publish(amqpclient.Message{Key: "first"}))
+	return c
+}
+
+func (d *distantCluster) wantDelivery(c *amqpclient.Conn, body string) {
+	d.Helper()
+	if a, err := c.Delivery(); err != nil || a.Body != body {
+		d.Errorf("got %q, want %q: %v", a.Body, body, err)
+	}
+}
+
+// The coordinator initialises the partition while the consumer is attached to it.
+func TestListingDoesNotInterruptAConsumer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		s := d.nodes[0]
+		c := d.connectPublisher(s)
+		c.Do(&amqp.QueueDeclare{Queue: "replies", Exclusive: true}, &amqp.BasicConsume{Queue: "replies"})
+		d.wantTrips(s, "a delivery", 0, func() {
+			d.must(c.Publish(amqpclient.Message{Key: "replies", Body: "reply"}))
+			d.wantDelivery(c, "reply")
+		})
+	})
+}
+
+func TestShortLivedExclusiveQueueLeavesNothing(t *testing.T) {
+	for name, end := range map[string][]amqp.Method{
+		"deleted":     {&amqp.QueueDelete{Queue: "replies"}},
+		"auto-delete": {&amqp.BasicConsume{Queue: "replies", Consumer: "c"}, &amqp.BasicCancel{Consumer: "c"}},
+		"purged":      {&amqp.QueuePurge{Queue: "replies"}},
+		"consumed":    {&amqp.BasicConsume{Queue: "replies"}},
+		"unused":      nil,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDistantCluster(t)
+			for _, s := range d.nodes {
+				c := d.connect(s)
+				c.Do(&amqp.QueueDeclare{Queue: "replies", Exclusive: true, AutoDelete: true})
+				c.Do(end...)
+				if name == "auto-delete" && s.Image().TopicsByName["replies"] != nil {
+					t.Errorf("node %d has the queue after cancel-ok", s.node)
+				}
+				c.Drop()
+				time.Sleep(time.Second)
+				groups, err := kmsg.NewPtrListGroupsRequest().RequestWith(t.Context(), s.Client(s.self()))
+				d.must(err)
+				if topic := s.Image().TopicsByName["replies"]; len(groups.Groups) > 0 || topic != nil {
+					t.Errorf("%s at node %d: groups %v, topic %v", name, s.node, groups.Groups, topic)
+				}
+			}
+		})
+	}
+}
+
+func TestFirstConsumerOfAnExclusiveQueueTakesNoRoundTrip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		for i, s := range d.nodes {
+			c, name := d.connectPublisher(s), fmt.Sprint("replies", i)
+			c.Do(&amqp.QueueDeclare{Queue: name, Exclusive: true})
+			d.wantTrips(s, "basic.consume and a delivery", 0, func() {
+				c.Do(&amqp.BasicConsume{Queue: name})
+				d.must(c.Publish(amqpclient.Message{Key: name, Body: "reply"}))
+				d.wantDelivery(c, "reply")
+			})
+		}
+	})
+}
+
+func TestMethodsSeeAConsumerThatIsBeingStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		c := d.connect(d.nodes[0])
+		after := func(queue string, m amqp.Method) (amqpclient.Answer, error) {
+			c.Do(&amqp.QueueDeclare{Queue: queue, Exclusive: true}, &amqp.BasicConsume{Queue: queue, Exclusive: true})
+			return c.Call(m)
+		}
+		a, err := after("a", &amqp.QueueDeclare{Queue: "a", Passive: true})
+		if d.must(err); a.Method.(*amqp.QueueDeclareOK).Consumers != 1 {
+			t.Errorf("got %+v, want one consumer", a.Method)
+		}
+		_, err = after("b", &amqp.BasicConsume{Queue: "b"})
+		wantReplyCode(t, err, amqp.AccessRefused)
+		_, err = after("c", &amqp.QueueDelete{Queue: "c", IfUnused: true})
+		wantReplyCode(t, err, amqp.PreconditionFailed)
+	})
+}
+
+func TestConsumersThatTheControllerDecidesWaitForIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		s := d.nodes[0]
+		c := d.connect(s)
+		for _, q := range []*amqp.QueueDeclare{
+			{Queue: "shared"},
+			{Queue: "expires", Exclusive: true, Arguments: amqp.Table{}.With("x-expires", int32(60_000))},
+			{Queue: "single", Exclusive: true, Arguments: amqp.Table{}.With("x-single-active-consumer", true)},
+		} {
+			c.Do(q, &amqp.BasicConsume{Queue: q.Queue})
+			if !s.Image().Routing.InUse(routing.Name{VHost: "/", Name: q.Queue}.Topic()) {
+				t.Errorf("queue %s: consume-ok comes before the consumer is stored", q.Queue)
+			}
+		}
+	})
+}
