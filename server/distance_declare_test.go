@@ -1,6 +1,7 @@
 package server
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,5 +72,38 @@ func TestDeclarationCompletesAnInterruptedOne(t *testing.T) {
 		d.must(s.remote.ShareStates.Initialize(t.Context(), "jobs", share.Epoch{}, partitions)[0])
 		d.connect(s).Do(&amqp.QueueDeclare{Queue: "jobs"})
 		d.wantListed("jobs")
+	})
+}
+
+// Each declaration asks the coordinator in the background, and a monitor declares all the time.
+func TestGetDoesNotWaitForOtherDeclarations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		for _, s := range d.nodes {
+			c, monitor := d.connect(s), d.connect(s)
+			c.Do(&amqp.QueueDeclare{Queue: "jobs"})
+			get := func() time.Duration {
+				begun := time.Now()
+				c.Do(&amqp.BasicGet{Queue: "jobs"})
+				return time.Since(begun)
+			}
+			for range 3 {
+				d.must(c.Publish(amqpclient.Message{Key: "jobs"}))
+			}
+			get() // opens the session
+			time.Sleep(10 * roundTrip)
+			alone := get()
+			var polling sync.WaitGroup
+			polling.Go(func() {
+				for range 30 {
+					monitor.Do(&amqp.QueueDeclare{Queue: "jobs", Passive: true})
+				}
+			})
+			time.Sleep(10 * roundTrip)
+			beside := get()
+			if polling.Wait(); beside > alone+roundTrip {
+				t.Errorf("basic.get at node %d takes %v beside a monitor, and %v alone", s.node, beside, alone)
+			}
+		}
 	})
 }

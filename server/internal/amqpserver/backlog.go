@@ -69,7 +69,9 @@ func (c *conn) askLeaders(group string) (n backlog, ok bool) {
 
 // countWaiting returns the backlog of a queue. It waits through a failover.
 func (c *conn) countWaiting(name routing.Name) (backlog, *amqp.Error) {
-	c.awaitListing(name.Topic())
+	if c.server.state().Queue(name.Topic()).IsExclusive() { // other queues are listed before declare-ok
+		c.awaitListing(name.Topic())
+	}
 	var n backlog
 	var err error
 	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {

@@ -38,7 +38,7 @@ func (s *Server) list(key outboxKey, asked []listing) {
 }
 
 // awaitListing waits until the groups of some queues are listed, for up to catchUpTimeout. Call it before
-// a request to the coordinator. Call it before a deletion too, or the subscription could leave a group behind.
+// a request that needs the listing. Call it before a deletion too, or the subscription could leave a group behind.
 func (c *conn) awaitListing(topics ...string) {
 	ctx, cancel := context.WithTimeout(c.server.life, catchUpTimeout)
 	defer cancel()

@@ -157,6 +157,7 @@ func (ch *channel) deleteQueue(m *amqp.QueueDelete) *amqp.Error {
 		return ch.answer(err, m.NoWait, ok)
 	}
 	ch.catchUp(name)
+	c.awaitListing(name.Topic())
 	waiting, err := c.countWaiting(name)
 	switch ok.Messages = waiting.ready; {
 	case err != nil:
