@@ -20,15 +20,18 @@ import (
 const (
 	// trashDir is the name of the trash in the data directory.
 	trashDir = "logs.deleted"
-	// shrinkStep is how many bytes of a file are freed at once. Files are cut at multiples of it: a cut
-	// within a large page zeroes the page's rest, which sendfile may have left in a socket.
-	shrinkStep = 8 << 20
+	// shrinkStep is how many bytes of a file are freed at once. A disk that discards them may serve
+	// nothing else meanwhile, and each write and flush of a commit can meet another step.
+	//
+	// It cannot be smaller, because files are cut at multiples of it: a cut within a large page zeroes
+	// the page's rest, which sendfile may have left in a socket.
+	shrinkStep = 2 << 20
 	// smallFile is the size up to which a file is deleted at once.
 	smallFile = 1 << 20
 	// A pass through the trash that has taken overdueAfter may be slower than the producers. It goes on
 	// with larger steps and without pauses.
 	overdueAfter = time.Minute
-	overdueStep  = 16 * shrinkStep
+	overdueStep  = 128 << 20
 	// trashRetry is the pause after a failed deletion.
 	trashRetry = 10 * time.Second
 )

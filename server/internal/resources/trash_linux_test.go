@@ -14,7 +14,7 @@ import (
 	"balsa/internal/throttle"
 )
 
-const segmentSize = 3*shrinkStep + 1
+const segmentSize = 6<<20 + 1
 
 // trashWithSegment returns a trash, and the path of a large file in its data directory.
 func trashWithSegment(t *testing.T, runsFull bool) (*Trash, string) {
@@ -52,7 +52,7 @@ func TestTrashFreesAFileInSteps(t *testing.T) {
 		dueIn    time.Duration
 		want     []int64 // the size at each pause
 	}{
-		"in time":            {false, time.Hour, []int64{3 * shrinkStep, 2 * shrinkStep, shrinkStep, -1}},
+		"in time":            {false, time.Hour, []int64{6 << 20, 4 << 20, 2 << 20, -1}},
 		"the disk runs full": {true, time.Hour, []int64{-1}},
 		"overdue":            {false, -time.Hour, nil},
 	} {
