@@ -97,8 +97,8 @@ func TestOlderTermStore(t *testing.T) {
 		voted, _ := s.GetUint64(lastVoteTerm)
 		return append(got, term, voted)
 	}
-	if err := k.begin(0); err != nil || !s.used() || !slices.Equal(state(), []uint64{0, 0}) {
-		t.Errorf("a new replica: term and vote %d, %v", state(), err)
+	if err := errors.Join(k.begin(0), k.SetUint64(currentTerm, 0)); err != nil || s.used() { // as at a start
+		t.Errorf("a new replica has written to the term store: %t, %v", s.used(), err)
 	}
 	if err := errors.Join(k.SetUint64(currentTerm, 5), k.begin(5)); err != nil || !slices.Equal(state(), []uint64{5, 0}) {
 		t.Errorf("a store as new as the log: term and vote %d, %v", state(), err)

@@ -27,26 +27,31 @@ type termKeeper struct {
 	logger *slog.Logger
 }
 
-// begin makes sure before the library starts that a term is stored, and that it is not older than
-// last, the term of the log's last entry. The library stores the term again when it starts, which
-// then changes nothing.
+// term returns the stored term. Term 0 is never stored: nobody votes or appends in it, and the write
+// would cost each new replica two fsyncs.
+func (k termKeeper) term() (uint64, error) {
+	term, err := k.GetUint64(currentTerm)
+	if err != nil && err.Error() != errNotFound.Error() {
+		return 0, fmt.Errorf("read the term: %w", err)
+	}
+	return term, nil
+}
+
+// begin makes sure before the library starts that the term is not older than last, the term of the
+// log's last entry. The library stores the term again when it starts, which then changes nothing.
 //
 // A term is always stored before entries of that term. If the log has a later one, the term store
 // is an older copy and lacks the latest votes. The replica may have voted in the log's last term.
 // So begin records a vote for nobody in that term, and the replica cannot vote in it again.
 func (k termKeeper) begin(last log.Epoch) error {
-	term, err := k.GetUint64(currentTerm)
-	if err != nil && err.Error() != errNotFound.Error() {
-		return fmt.Errorf("read the term: %w", err)
+	term, err := k.term()
+	if err != nil || term >= uint64(last) {
+		return err
 	}
-	if err == nil && term >= uint64(last) {
-		return nil
-	}
-	if last > 0 {
-		k.logger.Warn("the term store is older than the log; this replica will not vote in the log's last term", "stored", term, "log", last)
-		if err := storeVote(k.StableStore, uint64(last), NoNode); err != nil {
-			return err
-		}
+	k.logger.Warn("the term store is older than the log; this replica will not vote in the log's last term",
+		"stored", term, "log", last)
+	if err := storeVote(k.StableStore, uint64(last), NoNode); err != nil {
+		return err
 	}
 	if err := k.StableStore.SetUint64(currentTerm, uint64(last)); err != nil {
 		return fmt.Errorf("store the term: %w", err)
@@ -59,7 +64,7 @@ func (k termKeeper) begin(last log.Epoch) error {
 // answers any more then, see inbound.deliver.
 func (k termKeeper) SetUint64(key []byte, value uint64) error {
 	if string(key) == string(currentTerm) {
-		if stored, err := k.GetUint64(key); err == nil && stored == value {
+		if stored, err := k.term(); err == nil && stored == value {
 			return nil
 		}
 	}
