@@ -48,11 +48,6 @@ func (l *Log) open(j *journal.Journal) (Checkpoint, error) {
 	if err != nil {
 		return Checkpoint{}, err
 	}
-	if c == nil { // if there is a checkpoint, an earlier Open did this
-		if err := l.fs.SyncDir(path.Dir(l.dir)); err != nil {
-			return Checkpoint{}, err
-		}
-	}
 	if c != nil && c.reset {
 		s := c.segments[0].open(l.fs, l.dir)
 		err := finishReset(l.fs, l.dir, c, s)
@@ -77,8 +72,9 @@ func (l *Log) open(j *journal.Journal) (Checkpoint, error) {
 	if err := l.findLastAborted(); err != nil {
 		return Checkpoint{}, err
 	}
-	if c == nil {
-		return Checkpoint{}, nil
+	if c == nil { // if there is a checkpoint, an earlier Open did this
+		// This comes after the fsync of l.dir, which on most file systems leaves it nothing to write.
+		return Checkpoint{}, l.fs.SyncDir(path.Dir(l.dir))
 	}
 	l.saved, l.cleanedTo = c.Index, max(c.cleanedTo, l.segments[0].base)
 	return c.Checkpoint, nil

@@ -2,7 +2,9 @@ package log
 
 import (
 	"math/rand/v2"
+	"path"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -97,5 +99,20 @@ func TestIdleLogIsSmall(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// In the other order, each of the two fsyncs has something to write.
+func TestNewLogSyncsItsDirectoryBeforeTheParent(t *testing.T) {
+	var synced []string
+	l, _ := open(t, vfs.NewFault(newMem(t), func(op vfs.Op) vfs.Verdict {
+		if op.Kind == vfs.OpSyncDir {
+			synced = append(synced, op.Path)
+		}
+		return vfs.Verdict{}
+	}), Config{})
+	defer l.Close()
+	if want := []string{testDir, path.Dir(testDir)}; !slices.Equal(synced, want) {
+		t.Errorf("fsyncs of %q, want %q", synced, want)
 	}
 }
