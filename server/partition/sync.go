@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"context"
 	"errors"
 	"runtime"
 	"sync"
@@ -14,9 +15,13 @@ import (
 // system calls. With many more, these threads would leave too little time for heartbeats.
 const openConcurrency = 16
 
-// gentleOpening is for how long new replicas yield to appends. It is short, because their creator and
-// all later changes of the metadata wait for them.
-const gentleOpening = time.Second
+// gentleOpening is for how long new replicas yield to appends. That is enough for a few hundred. It is
+// not longer, because their creator and all later changes of the metadata wait for them.
+const gentleOpening = 3 * time.Second
+
+// opensPerCore is the number of replicas for each core in one step of the disk's budget.
+// Smaller steps share fewer fsyncs, so the creator waits longer.
+const opensPerCore = 4
 
 // Sync makes the local replicas follow the cluster's metadata. It opens the replicas that image
 // assigns to this node, removes all others, and applies changed topic configurations. An image
@@ -101,12 +106,14 @@ func (m *Manager) openAll(image *cluster.Image, ids []raft.GroupID) {
 		m.openOne(image, id)
 		return nil
 	}
-	// Each replica takes several fsyncs, so few are opened at a time while clients write.
-	began := m.Now()
-	for len(ids) > 0 && m.caughtUp.Load() && m.Budget.Contended() && m.Now().Sub(began) < gentleOpening {
-		few := ids[:min(len(ids), runtime.GOMAXPROCS(0), openConcurrency)]
-		_ = inParallel(len(few), few, open)
-		ids = ids[len(few):]
+	// Each replica takes several fsyncs, and then an election. Without pauses these fill the disk's
+	// queue and all cores, however few replicas are opened at a time. No pause follows the last step.
+	step, began := min(opensPerCore*runtime.GOMAXPROCS(0), openConcurrency), m.Now()
+	for len(ids) > step && m.caughtUp.Load() && m.Budget.Contended() && m.Now().Sub(began) < gentleOpening {
+		stepBegan := time.Now()
+		_ = inParallel(step, ids[:step], open)
+		ids = ids[step:]
+		m.Budget.Yield(context.Background(), stepBegan)
 	}
 	_ = inParallel(openConcurrency, ids, open)
 }
