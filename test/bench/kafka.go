@@ -49,26 +49,60 @@ func fetchJars(program, module string) (string, error) {
 	return filepath.Join(dir, "*"), nil
 }
 
-// kafkaCommand formats the data directory of a node of Apache Kafka, which is a broker and a
-// controller, and returns the command that runs it. With three nodes, a write needs two. All else
-// has Kafka's defaults: the operating system decides when data reaches the disk. secure is nil, or
-// has a second listener.
-func kafkaCommand(jars string, cluster *harness.Cluster, n *harness.Node, secure *secured) ([]string, error) {
-	listeners, protocols := "PLAINTEXT://"+n.Address, "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT"
+// setKafkaCommands makes each node of a peer a broker and a controller of Apache Kafka. The controllers
+// listen where nodes of balsa listen for each other. secure is nil, or has one more listener.
+func setKafkaCommands(jars string, p *peer, secure *secured) error {
+	voters, err := p.network.ProxyPeers(p.cluster)
+	if err != nil {
+		return err
+	}
+	for _, n := range p.cluster.Nodes {
+		settings, err := kafkaListeners(p, n, voters, secure)
+		if err != nil {
+			return err
+		}
+		if n.Argv, err = kafkaCommand(jars, n, len(p.cluster.Nodes), settings); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// kafkaListeners returns the settings with the addresses of a node. Brokers replicate through a
+// listener of their own, so that clients do not share its delay.
+func kafkaListeners(p *peer, n *harness.Node, voters string, secure *secured) ([]string, error) {
+	ports, err := harness.FreePorts(1)
+	if err != nil {
+		return nil, err
+	}
+	internal := fmt.Sprintf("127.0.0.1:%d", ports[0])
+	advertised, err := p.network.Proxy(n.ID, n, internal)
+	if err != nil {
+		return nil, err
+	}
+	controller := strings.Split(p.cluster.Seeds(), ",")[n.ID-1]
+	_, voter, _ := strings.Cut(strings.Split(voters, ",")[n.ID-1], "@")
+	clients := "PLAINTEXT://" + n.Address
+	var settings []string
 	if secure != nil {
-		listeners += ",SSL://" + secure.addresses[n.ID-1]
-		protocols += ",SSL:SSL"
+		clients += ",SSL://" + secure.addresses[n.ID-1]
+		settings = []string{"ssl.keystore.type=PEM", "ssl.keystore.location=" + secure.pem}
 	}
-	// The controllers listen where nodes of balsa listen for each other.
-	controllers := strings.Split(cluster.Seeds(), ",")
-	voters := make([]string, len(controllers))
-	for i, address := range controllers {
-		voters[i] = fmt.Sprintf("%d@%s", i+1, address)
-	}
+	return append(settings,
+		"listeners="+clients+",INTERNAL://"+internal+",CONTROLLER://"+controller,
+		"advertised.listeners="+clients+",INTERNAL://"+advertised+",CONTROLLER://"+voter,
+		"controller.quorum.voters="+voters,
+		"controller.listener.names=CONTROLLER", "inter.broker.listener.name=INTERNAL",
+		"listener.security.protocol.map=CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL",
+	), nil
+}
+
+// kafkaCommand formats the data directory of a node, and returns the command that runs it. With three
+// nodes, a write needs two. All else has Kafka's defaults: the operating system decides when data
+// reaches the disk.
+func kafkaCommand(jars string, n *harness.Node, nodes int, listeners []string) ([]string, error) {
 	settings := []string{
-		"process.roles=broker,controller", fmt.Sprintf("node.id=%d", n.ID), "controller.quorum.voters=" + strings.Join(voters, ","),
-		"listeners=" + listeners + ",CONTROLLER://" + controllers[n.ID-1], "advertised.listeners=" + listeners,
-		"controller.listener.names=CONTROLLER", "inter.broker.listener.name=PLAINTEXT", "listener.security.protocol.map=" + protocols,
+		"process.roles=broker,controller", fmt.Sprintf("node.id=%d", n.ID),
 		"log.dirs=" + n.DataDir,
 		// By default a deleted topic stays for a minute. It would fill the disk, and its removal
 		// would disturb the next measurement.
@@ -77,14 +111,12 @@ func kafkaCommand(jars string, cluster *harness.Cluster, n *harness.Node, secure
 		"log.retention.check.interval.ms=5000",
 	}
 	for _, replicated := range []string{"default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
-		settings = append(settings, fmt.Sprintf("%s.replication.factor=%d", replicated, len(voters)))
+		settings = append(settings, fmt.Sprintf("%s.replication.factor=%d", replicated, nodes))
 	}
 	for _, minimum := range []string{"min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"} {
-		settings = append(settings, fmt.Sprintf("%s=%d", minimum, len(voters)/2+1))
+		settings = append(settings, fmt.Sprintf("%s=%d", minimum, nodes/2+1))
 	}
-	if secure != nil {
-		settings = append(settings, "ssl.keystore.type=PEM", "ssl.keystore.location="+secure.pem)
-	}
+	settings = append(settings, listeners...)
 	file := filepath.Join(filepath.Dir(n.DataDir), "server.properties")
 	if err := os.WriteFile(file, []byte(strings.Join(settings, "\n")+"\n"), 0o600); err != nil {
 		return nil, err

@@ -11,6 +11,7 @@
 //	go run ./test/bench -run curve -chart a.svg # latency over load
 //	go run ./test/bench -run tails              # a quiet partition beside deletion, catch-up and more
 //	go run ./test/bench -run latency            # of one partition, also until consumed
+//	go run ./test/bench -run distance           # with a delay between the nodes
 //	go run ./test/bench -run idle               # the cost of 1,000 idle partitions
 //	go run ./test/bench -run topics             # the cost of one more topic beside many others
 //	go run ./test/bench -run sqs                # clients of Amazon SQS, beside ElasticMQ

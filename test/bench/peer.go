@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/test/bench/distance"
 	"balsa/test/harness"
 )
 
@@ -28,7 +29,8 @@ type peer struct {
 	config   map[string]*string // of its topics
 	adm      *kadm.Client
 	cluster  *harness.Cluster
-	dir      string // has the data of all nodes
+	network  *distance.Network // between the nodes; nil: they connect directly
+	dir      string            // has the data of all nodes
 	stop     func() error
 }
 
@@ -37,6 +39,7 @@ type programs struct {
 	dir, balsa, control string
 	kafka, elastic      string // class paths, if a peer needs them
 	sqs                 bool   // balsa serves clients of SQS
+	distant             bool   // nodes reach each other through proxies
 	started             int
 }
 
@@ -55,7 +58,7 @@ func isControl(name string) bool { return strings.HasPrefix(name, "control") }
 func isJVM(name string) bool     { return isKafka(name) || name == elasticMQ }
 
 func buildPrograms(dir string, s *settings) (*programs, error) {
-	p := &programs{dir: dir, sqs: s.forSQS()}
+	p := &programs{dir: dir, sqs: s.forSQS(), distant: s.runs("distance")}
 	var err error
 	if slices.ContainsFunc(s.peers, isKafka) || s.runs("java") {
 		if p.kafka, err = kafkaJars(s.kafka); err != nil {
@@ -113,12 +116,13 @@ func (p *programs) start(ctx context.Context, name string) (_ *peer, err error) 
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range cluster.Nodes {
-		if n.Argv, err = p.command(kind, cluster, n, secure); err != nil {
-			return nil, err
-		}
-	}
 	r := &peer{brokers: cluster.Addresses(), replicas: int16(o.Nodes), config: config, cluster: cluster, dir: dir}
+	if p.distant {
+		r.network = distance.New()
+	}
+	if err := p.setCommands(kind, r, secure); err != nil {
+		return nil, err
+	}
 	if p.sqs {
 		if r.sqs, err = listenSQS(cluster); err != nil {
 			return nil, err
@@ -141,6 +145,7 @@ func (p *programs) start(ctx context.Context, name string) (_ *peer, err error) 
 	r.adm.SetTimeoutMillis(int32(readyTimeout.Milliseconds()))
 	r.stop = func() error {
 		cl.Close()
+		defer r.network.Close()
 		return cluster.Close()
 	}
 	return r, nil
@@ -184,23 +189,25 @@ func listenSQS(cluster *harness.Cluster) (addresses []string, err error) {
 	return addresses, err
 }
 
-// command returns the command line of a node.
-func (p *programs) command(kind string, cluster *harness.Cluster, n *harness.Node, secure *secured) ([]string, error) {
-	control := []string{p.control, "-listen", n.Address}
-	switch {
-	case isKafka(kind):
-		return kafkaCommand(p.kafka, cluster, n, secure)
-	case kind == "control":
-		return control, nil
-	case kind == "control-file":
-		return append(control, "-data-dir", n.DataDir), nil
-	case kind == "control-fsync":
-		return append(control, "-data-dir", n.DataDir, "-sync"), nil
-	case secure != nil:
-		return secure.listeners(n), nil
-	default:
-		return n.Argv, nil
+// setCommands gives each node of a peer its command line.
+func (p *programs) setCommands(kind string, r *peer, secure *secured) error {
+	if isKafka(kind) {
+		return setKafkaCommands(p.kafka, r, secure)
 	}
+	for _, n := range r.cluster.Nodes {
+		control := []string{p.control, "-listen", n.Address}
+		switch {
+		case kind == "control":
+			n.Argv = control
+		case kind == "control-file":
+			n.Argv = append(control, "-data-dir", n.DataDir)
+		case kind == "control-fsync":
+			n.Argv = append(control, "-data-dir", n.DataDir, "-sync")
+		case secure != nil:
+			n.Argv = secure.listeners(n)
+		}
+	}
+	return r.network.Separate(r.cluster)
 }
 
 // client returns a client of the peer.

@@ -19,7 +19,7 @@ type results struct {
 	warmUps   map[string][]warmth // by cluster
 	restless  int                 // trials that began before all clusters were at rest
 
-	fullSpeed, java, tails, partitions table
+	fullSpeed, java, tails, distance, partitions table
 }
 
 func (r *results) add(workload, peer string, one sample) {
@@ -47,6 +47,7 @@ func (r *results) merge(other *results) {
 	r.fullSpeed.merge(&other.fullSpeed)
 	r.java.merge(&other.java)
 	r.tails.merge(&other.tails)
+	r.distance.merge(&other.distance)
 	r.partitions.merge(&other.partitions)
 }
 
@@ -57,7 +58,7 @@ func (r *results) steal() (most float64) {
 			most = max(most, highestSteal(samples))
 		}
 	}
-	for _, t := range []table{r.fullSpeed, r.java, r.tails, r.partitions} {
+	for _, t := range []table{r.fullSpeed, r.java, r.tails, r.distance, r.partitions} {
 		for _, figures := range t.figures {
 			most = max(most, highestSteal(figures))
 		}
@@ -86,6 +87,9 @@ func (r *results) report(out io.Writer, s *settings) {
 		"Latency in ms of %d records/s on one partition, during an event but for at least %v. The event's topic has\n"+
 			"%d MB in %d partitions, or %d new partitions.",
 		s.rate, s.window, s.eventBytes/1e6, otherPartitions, newPartitions))
+	r.distance.print(out, "one partition", s.peers, fmt.Sprintf(
+		"A round trip between far nodes takes %v. Clients are beside the node that they talk to. Without delay\n"+
+			"the nodes still talk through the proxies, which take processor time.", s.roundTrip))
 	r.partitions.print(out, "many partitions", s.peers, fmt.Sprintf(
 		"Healthy: every node names a leader and a full ISR for each partition, and each leader answers ListOffsets.\n"+
 			"Leader epochs and resident memory are read %v later. Kafka's first leader epoch is 0.\n"+

@@ -19,6 +19,8 @@ import (
 
 // settings are the command line.
 type settings struct {
+	distanceSettings
+
 	run             []string
 	peers           []string
 	passes          int
@@ -64,6 +66,7 @@ const togetherPeers = "balsa-3,kafka-3,kafka-3-fsync"
 // alone has the measurements that run alone, with their default peers.
 var alone = map[string]string{
 	"idle": "balsa-3", "topics": "balsa-1", "sqs": "balsa-3,elasticmq", "polls": "balsa-3", "tenants": "balsa-1,elasticmq",
+	"distance": "balsa-3,kafka-3",
 }
 
 func parse(flags *flag.FlagSet, args []string) (*settings, error) {
@@ -81,6 +84,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	flags.DurationVar(&s.latency, "latency", time.Minute, "length of each measurement at a fixed rate")
 	flags.IntVar(&s.rate, "rate", 500, "records per second of the latency and tails measurements")
 	s.declareEvents(flags)
+	s.distanceSettings.declare(flags)
 	rates := flags.String("rates", "1000,2000,5000,10000,20000,50000", "records per second of the curve")
 	flags.StringVar(&s.chart, "chart", filepath.Join(os.TempDir(), "balsa-latency.svg"), "file for the chart of the curve")
 	workloads := flags.String("workloads", "12x1024,12x100", "PARTITIONSxVALUE_BYTES of the measurements at full speed")
@@ -105,7 +109,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 		return nil, err
 	}
 	s.mostSteal = *steal / 100
-	errs := []error{s.choose(*run, *peers), s.check(), s.tenants.check()}
+	errs := []error{s.choose(*run, *peers), s.check(), s.tenants.check(), s.distanceSettings.check()}
 	each := func(name, list string, size int, take func([]int)) {
 		groups, err := numbers(name, list, size)
 		errs = append(errs, err)
@@ -127,6 +131,20 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 		errs = append(errs, fmt.Errorf("-produce-bytes %q: want a size such as 4GiB", *most))
 	}
 	return s, errors.Join(errs...)
+}
+
+// declareChoice declares a flag that chooses some of the known names. By default all are chosen.
+func declareChoice(flags *flag.FlagSet, name, usage string, known []string, chosen *[]string) {
+	*chosen = known
+	flags.Func(name, usage+" (default "+strings.Join(known, ",")+")", func(list string) error {
+		*chosen = strings.Split(list, ",")
+		for _, one := range *chosen {
+			if !slices.Contains(known, one) {
+				return fmt.Errorf("%q is none of %s", one, strings.Join(known, ", "))
+			}
+		}
+		return nil
+	})
 }
 
 // kinds describes the values of -run.
@@ -188,7 +206,7 @@ func (s *settings) measures(peer string) bool {
 	if s.forSQS() {
 		return peer == elasticMQ || isBalsa(peer)
 	}
-	if cluster, _ := clusterOf(peer); s.runs("tails") { // its events need three nodes, without TLS
+	if cluster, _ := clusterOf(peer); s.runs("tails") || s.runs("distance") { // three nodes, without TLS
 		kind, _, _ := strings.Cut(cluster, "@")
 		return strings.HasSuffix(kind, "-3")
 	}

@@ -42,6 +42,7 @@ func TestRefusedFlags(t *testing.T) {
 		"-run none", "-run spread,idle", "-run idle,sqs", "-peers kafka-2", "-run java -peers balsa-3-tls", "-run sqs -peers kafka-3",
 		"-partitions 10", "-partitions 1x1,2x2", "-produce-bytes 0", "-produce 0s", "-rates 0", "-run curve -chart missing/a.svg",
 		"-steal -1", "-steal 101", "-steal NaN", "-partitions-passes 0", "-extra-passes 0",
+		"-run distance -peers balsa-1", "-run distance,spread", "-round-trip 0s", "-repeats 0", "-operations none",
 	} {
 		if _, err := parseLine(line); err == nil {
 			t.Errorf("%s: no error", line)

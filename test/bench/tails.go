@@ -5,8 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,17 +18,7 @@ const eventTimeout = 5 * time.Minute
 
 // declareEvents declares the flags of the tails measurement.
 func (s *settings) declareEvents(flags *flag.FlagSet) {
-	s.events = eventNames()
-	known := strings.Join(s.events, ", ")
-	flags.Func("events", "events of the tails measurement (default "+known+")", func(list string) error {
-		s.events = strings.Split(list, ",")
-		for _, name := range s.events {
-			if !slices.Contains(eventNames(), name) {
-				return fmt.Errorf("unknown event %q; known: %s", name, known)
-			}
-		}
-		return nil
-	})
+	declareChoice(flags, "events", "events of the tails measurement", eventNames(), &s.events)
 	flags.Int64Var(&s.eventBytes, "event-bytes", 1.5e9, "size of the topic to which an event happens")
 	flags.DurationVar(&s.window, "window", 5*time.Second, "least length of the load beside an event")
 }

@@ -65,6 +65,13 @@ func (s *settings) rows(pass int) []row {
 			}})
 		}
 	}
+	for _, o := range operations {
+		if s.runs("distance") && slices.Contains(s.operations, o.name) {
+			all = append(all, row{"distance, " + o.name, s.passes, func(t *trial, ctx context.Context) error {
+				return t.measureDistance(ctx, o)
+			}})
+		}
+	}
 	return slices.DeleteFunc(all, func(r row) bool { return pass >= r.passes })
 }
 
