@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"balsa/test/bench/measure"
-	"balsa/test/harness"
 )
 
 // amqpSettings are the command line of the subcommand amqp.
@@ -24,14 +23,6 @@ type amqpSettings struct {
 	messages     int
 	connections  int
 	dir          string
-}
-
-// amqpCluster is a system whose nodes serve AMQP.
-type amqpCluster struct {
-	system
-
-	urls []string
-	dir  string
 }
 
 // A figure is one cell of the table.
@@ -110,41 +101,18 @@ func measureAMQP(ctx context.Context, s *amqpSettings, name string, run amqpMeas
 	if err != nil {
 		return nil, err
 	}
-	sys, addresses, err := startAMQP(ctx, dir, name)
+	starting, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	kind, binary, _ := strings.Cut(name, "@")
+	c, err := startAMQP(starting, dir, kind, binary, nil)
 	if err != nil {
 		return nil, fmt.Errorf("start (logs in %s): %w", dir, err)
-	}
-	c := &amqpCluster{system: sys, dir: dir}
-	for _, address := range addresses {
-		c.urls = append(c.urls, "amqp://guest:guest@"+address)
 	}
 	figures, err := run(ctx, s, c)
 	if err := errors.Join(err, c.stop()); err != nil {
 		return nil, fmt.Errorf("%w (data and logs in %s)", err, dir)
 	}
 	return figures, os.RemoveAll(dir)
-}
-
-func startAMQP(ctx context.Context, dir, name string) (sys system, addresses []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	if name == "rabbitmq" {
-		r, err := startRabbitMQ(ctx, dir)
-		if err != nil {
-			return nil, nil, err
-		}
-		return r, r.addresses, nil
-	}
-	ports, err := harness.FreePorts(3)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, port := range ports {
-		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", port))
-	}
-	_, binary, _ := strings.Cut(name, "@")
-	sys, err = startBalsa(ctx, dir, binary, &balsa{amqp: addresses})
-	return sys, addresses, err
 }
 
 // printFigures prints a column for each system, and the ratios of the first system to the others.

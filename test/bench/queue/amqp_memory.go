@@ -29,7 +29,7 @@ func backlogMemory(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]figu
 	if err != nil {
 		return nil, err
 	}
-	conn, ch, err := dialAMQP(c.urls[0])
+	conn, ch, err := c.dial(0)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func connectionMemory(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]f
 	}
 	conns := make([]*amqp.Connection, s.connections) // they end with the cluster
 	for i := range conns {
-		conns[i], _, err = dialAMQP(c.urls[i%len(c.urls)])
+		conns[i], _, err = c.dial(i)
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return nil, fmt.Errorf("connection %d: %w", i+1, err)
 		}

@@ -13,8 +13,8 @@ import (
 // temporaryQueues uses one temporary queue after another, on each node in turn.
 func temporaryQueues(ctx context.Context, s *amqpSettings, c *amqpCluster) (_ []figure, err error) {
 	channels := make([]*amqp.Channel, len(c.urls)) // they end with the cluster
-	for i, url := range c.urls {
-		if _, channels[i], err = dialAMQP(url); err != nil {
+	for i := range c.urls {
+		if _, channels[i], err = c.dial(i); err != nil {
 			return nil, err
 		}
 	}

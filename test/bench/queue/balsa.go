@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/keylimit"
+	"balsa/test/bench/distance"
 	"balsa/test/harness"
 )
 
@@ -23,9 +24,10 @@ import (
 type balsa struct {
 	*harness.Cluster
 
-	keys int      // each message has one of so many keys; 0: none
-	fair bool     // the keys take turns
-	amqp []string // if set, the address at which each node serves AMQP
+	keys    int               // each message has one of so many keys; 0: none
+	fair    bool              // the keys take turns
+	amqp    bool              // the nodes serve AMQP
+	network *distance.Network // between the nodes; nil: they connect directly
 }
 
 // startBalsa starts the nodes of b. An empty binary means the one of this checkout.
@@ -35,12 +37,14 @@ func startBalsa(ctx context.Context, dir, binary string, b *balsa) (_ system, er
 			return nil, err
 		}
 	}
-	cluster, err := harness.New(harness.Options{Binary: binary, Dir: dir, Nodes: 3, Flags: []string{"--log-level", "warn"}})
+	cluster, err := harness.New(harness.Options{
+		Binary: binary, Dir: dir, Nodes: 3, AMQP: b.amqp, Flags: []string{"--log-level", "warn"},
+	})
 	if err != nil {
 		return nil, err
 	}
-	for i, address := range b.amqp {
-		cluster.Nodes[i].Argv = append(cluster.Nodes[i].Argv, "--amqp-listen", address)
+	if err := b.network.Separate(cluster); err != nil {
+		return nil, err
 	}
 	if err := cluster.Start(ctx); err != nil {
 		return nil, errors.Join(err, cluster.Close())

@@ -16,6 +16,8 @@ import (
 // system is a queueing system of three nodes. A queue consists of shards: partitions, queues or
 // streams, depending on the system.
 type system interface {
+	servers
+
 	// create makes an empty queue.
 	create(ctx context.Context, queue string, shards int) error
 	// producer opens a producer with at most this number of unconfirmed messages.
@@ -23,6 +25,10 @@ type system interface {
 	// consumer opens a consumer, which receives and acknowledges messages until finish is called.
 	// It calls handle for each message before the acknowledgement, from one goroutine at a time.
 	consumer(ctx context.Context, queue string, w work, handle func(body []byte)) (consumer, error)
+}
+
+// servers are the running nodes of a system.
+type servers interface {
 	pids() []int
 	stop() error
 }
@@ -55,7 +61,7 @@ type consumer interface {
 }
 
 // systemNames are the systems that start knows.
-var systemNames = []string{"balsa", "balsa-fair", "rabbitmq", "nats", "nats-fsync"}
+var systemNames = []string{"balsa", "balsa-fair", "balsa-amqp", "rabbitmq", "nats", "nats-fsync"}
 
 const startTimeout = 2 * time.Minute
 
@@ -67,8 +73,8 @@ func start(ctx context.Context, s *settings, dir, name string) (system, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	switch kind, binary, _ := strings.Cut(name, "@"); kind {
-	case "rabbitmq":
-		return startRabbitMQ(ctx, dir)
+	case "rabbitmq", "balsa-amqp":
+		return startAMQP(ctx, dir, kind, binary, nil)
 	case "nats", "nats-fsync":
 		return startNATS(ctx, dir, kind == "nats-fsync")
 	default:
@@ -107,6 +113,8 @@ func (p *processes) pids() []int {
 	}
 	return pids
 }
+
+func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
 
 // listening waits until something listens at an address.
 func listening(ctx context.Context, address string) error {
