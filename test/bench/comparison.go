@@ -79,7 +79,7 @@ func (c *comparison) prepare(ctx context.Context) {
 func (c *comparison) measureRow(ctx context.Context, pass int, row row) error {
 	kept, err := leastStolen(c.mostSteal, func() (*results, float64, error) {
 		attempt, steal := &results{pass: pass}, 0.0
-		for _, name := range rotated(c.peers, pass) {
+		for _, name := range measure.Rotated(c.peers, pass) {
 			if ctx.Err() != nil || !c.serves(name) {
 				continue
 			}
@@ -119,11 +119,11 @@ func (c *comparison) measureAlone(ctx context.Context) {
 	c.stopBroken()
 	if i := slices.IndexFunc(peers, func(name string) bool { return isJVM(name) && c.serves(name) }); i >= 0 {
 		warm, _ = clusterOf(peers[i])
-		peers = rotated(peers, i)
+		peers = measure.Rotated(peers, i)
 	}
 	c.stopClusters(func(cluster string) bool { return cluster != warm })
 	for pass := range c.partitionPasses {
-		for _, name := range rotated(peers, pass) {
+		for _, name := range measure.Rotated(peers, pass) {
 			if ctx.Err() != nil {
 				return
 			}

@@ -95,7 +95,7 @@ func measureSQS(ctx context.Context, s *settings, programs *programs) (err error
 func (s *settings) sqsRow(pass int, load func(peer string) (sqsSample, error)) (map[string]sqsSample, error) {
 	return leastStolen(s.mostSteal, func() (map[string]sqsSample, float64, error) {
 		attempt, steal := map[string]sqsSample{}, 0.0
-		for _, name := range rotated(s.peers, pass) {
+		for _, name := range measure.Rotated(s.peers, pass) {
 			one, err := load(name)
 			if err != nil {
 				return nil, 0, fmt.Errorf("%s: %w", name, err)

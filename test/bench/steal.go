@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"slices"
 )
 
 // mostAttempts is how often a row is measured in one pass at most.
@@ -25,15 +24,6 @@ func leastStolen[T any](limit float64, attempt func() (outcome T, steal float64,
 		}
 	}
 	return best, err
-}
-
-// rotated returns the order of the peers in a pass. Each pass begins one peer later.
-func rotated[T any](peers []T, pass int) []T {
-	if len(peers) == 0 {
-		return nil
-	}
-	first := pass % len(peers)
-	return slices.Concat(peers[first:], peers[:first])
 }
 
 // stolen is a measurement that knows its steal time, as a fraction of all processor time.

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"slices"
-	"strings"
 	"testing"
 
 	"balsa/test/bench/measure"
@@ -39,18 +38,6 @@ func TestLeastStolen(t *testing.T) {
 				t.Errorf("kept attempt %d of %d: %v", kept, made, err)
 			}
 		})
-	}
-}
-
-func TestRotated(t *testing.T) {
-	peers := []string{"a", "b", "c"}
-	for pass, want := range []string{"abc", "bca", "cab", "abc"} {
-		if got := strings.Join(rotated(peers, pass), ""); got != want {
-			t.Errorf("pass %d: got %s, want %s", pass, got, want)
-		}
-	}
-	if got := rotated[string](nil, 1); got != nil {
-		t.Errorf("got %q without peers", got)
 	}
 }
 

@@ -109,7 +109,7 @@ func (s *scene) reassign(ctx context.Context, replicas int16) error {
 	var partitions kadm.TopicsSet
 	for p := range otherPartitions {
 		var nodes []int32
-		for _, n := range rotated(s.cluster.Nodes, p)[:replicas] {
+		for _, n := range measure.Rotated(s.cluster.Nodes, p)[:replicas] {
 			nodes = append(nodes, n.ID)
 		}
 		request.Assign(s.other, int32(p), nodes)

@@ -17,6 +17,7 @@ import (
 // stall counts for every message that was due during it.
 type latency struct {
 	System   string  `json:"system"`
+	Pass     int     `json:"pass"`
 	Workers  int     `json:"workers"`
 	Messages int     `json:"messages"`
 	P50      float64 `json:"p50_ms"`
@@ -49,22 +50,25 @@ func measureLatencies(ctx context.Context, s *settings, dir string) (all []laten
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	for _, workers := range s.workers {
-		results, err := interleaved(ctx, s, systems, workers)
-		if err != nil {
-			return nil, err
+	for pass := range s.passes {
+		for _, workers := range s.workers {
+			results, err := interleaved(ctx, s, systems, workers, pass)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, results...)
 		}
-		all = append(all, results...)
 	}
 	return all, nil
 }
 
 // interleaved measures each system with so many consumers on a queue of one shard.
-func interleaved(ctx context.Context, s *settings, systems map[string]system, workers int) ([]latency, error) {
+func interleaved(ctx context.Context, s *settings, systems map[string]system, workers, pass int) ([]latency, error) {
 	count := max(int(s.latency/s.slice), 1)
+	queue := fmt.Sprintf("latency-%d-%d", workers, pass)
 	subjects := map[string]*subject{}
 	for name, sys := range systems {
-		sub, err := newSubject(ctx, s, sys, workers, count*int(s.slice.Seconds()*float64(s.rate)))
+		sub, err := newSubject(ctx, s, sys, queue, workers, count*int(s.slice.Seconds()*float64(s.rate)))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
@@ -89,7 +93,7 @@ func interleaved(ctx context.Context, s *settings, systems map[string]system, wo
 	results := make([]latency, len(s.systems))
 	for i, name := range s.systems {
 		results[i] = subjects[name].result()
-		results[i].System, results[i].Workers = name, workers
+		results[i].System, results[i].Workers, results[i].Pass = name, workers, pass
 	}
 	return results, nil
 }
@@ -107,9 +111,8 @@ type subject struct {
 	cost      measure.Cost
 }
 
-func newSubject(ctx context.Context, s *settings, sys system, workers, messages int) (*subject, error) {
+func newSubject(ctx context.Context, s *settings, sys system, queue string, workers, messages int) (*subject, error) {
 	sub := &subject{pids: sys.pids(), tally: newTally(), began: time.Now(), took: make([]atomic.Int64, messages)}
-	queue := fmt.Sprint("latency-", workers)
 	if err := sys.create(ctx, queue, 1); err != nil {
 		return nil, err
 	}

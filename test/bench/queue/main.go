@@ -147,7 +147,7 @@ func bench(ctx context.Context, s *settings) (err error) {
 		if len(s.workloads) == 0 {
 			break
 		}
-		for _, name := range s.systems {
+		for _, name := range measure.Rotated(s.systems, pass) {
 			fmt.Fprintf(os.Stderr, "%s pass %d of %d: %s\n", time.Now().Format(time.TimeOnly), pass+1, s.passes, name)
 			if err := measureSystem(ctx, s, filepath.Join(dir, fmt.Sprintf("%s-%d", name, pass)), name, pass, &r); err != nil {
 				return fmt.Errorf("%s (data and logs in %s): %w", name, dir, err)

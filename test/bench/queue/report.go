@@ -52,23 +52,35 @@ func (r *results) printThroughput(out io.Writer, s *settings, w workload) {
 
 func (r *results) printLatency(out io.Writer, s *settings) {
 	for _, workers := range s.workers {
-		fmt.Fprintf(out, "\n### Latency in ms from the intended send time to the consumer, %d messages/s of %d B, one shard, %d workers; all systems in turns of %v, %v each\n\n",
-			s.rate, latencySize, workers, s.slice, s.latency)
+		fmt.Fprintf(out, "\n### Latency in ms from the intended send time to the consumer, %d messages/s of %d B, "+
+			"one shard, %d workers; all systems in turns of %v; medians of %d passes of %v\n\n",
+			s.rate, latencySize, workers, s.slice, s.passes, s.latency)
 		fmt.Fprintln(out, "| | p50 | p90 | p99 | p99.9 | max | p99 × RabbitMQ's, median of the turns | server CPU µs/message | server thread switches/message |")
 		fmt.Fprintln(out, "|---|---|---|---|---|---|---|---|---|")
-		var rabbit []float64
-		for _, l := range r.Latencies {
-			if l.System == "rabbitmq" && l.Workers == workers {
-				rabbit = l.Slices
-			}
-		}
-		for _, l := range r.Latencies {
-			if l.Workers == workers {
-				fmt.Fprintf(out, "| %s | %.2f | %.2f | %.2f | %.2f | %.1f | %s | %.0f | %.0f |\n", l.System, l.P50, l.P90, l.P99, l.P999, l.Max,
-					measure.Ratio(l.Slices, rabbit), l.ServerCPU, l.Switches)
-			}
+		rabbit := r.medianLatency("rabbitmq", workers)
+		for _, name := range s.systems {
+			l := r.medianLatency(name, workers)
+			fmt.Fprintf(out, "| %s | %.2f | %.2f | %.2f | %.2f | %.1f | %s | %.0f | %.0f |\n", name,
+				l.P50, l.P90, l.P99, l.P999, l.Max, measure.Ratio(l.Slices, rabbit.Slices), l.ServerCPU, l.Switches)
 		}
 	}
+}
+
+// medianLatency returns the median of each figure over the passes, and the time slices of all passes.
+func (r *results) medianLatency(name string, workers int) (median latency) {
+	figures := func(l *latency) []*float64 {
+		return []*float64{&l.P50, &l.P90, &l.P99, &l.P999, &l.Max, &l.ServerCPU, &l.Switches}
+	}
+	var passes []latency
+	for _, l := range r.Latencies {
+		if l.System == name && l.Workers == workers {
+			passes, median.Slices = append(passes, l), append(median.Slices, l.Slices...)
+		}
+	}
+	for i, figure := range figures(&median) {
+		*figure = measure.Median(measure.Each(passes, func(l latency) float64 { return *figures(&l)[i] }))
+	}
+	return median
 }
 
 // of selects the measurements of a system, in the order of the passes.
