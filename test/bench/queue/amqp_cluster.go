@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -20,6 +21,7 @@ type amqpCluster struct {
 	dir       string
 	network   *distance.Network // between the nodes; nil: they connect directly
 	producers int               // opened so far, by one goroutine; spreads them over the nodes
+	names     int               // handed out so far, by one goroutine
 }
 
 // startAMQP starts RabbitMQ, or else balsa. An empty binary means the one of this checkout.
@@ -59,6 +61,45 @@ func (a *amqpCluster) dial(n int) (*amqp.Connection, *amqp.Channel, error) {
 		return nil, nil, errors.Join(err, conn.Close())
 	}
 	return conn, ch, nil
+}
+
+// dialAll opens a channel to each node.
+func (a *amqpCluster) dialAll() (channels []*amqp.Channel, err error) {
+	channels = make([]*amqp.Channel, len(a.urls))
+	for i := 0; i < len(channels) && err == nil; i++ {
+		_, channels[i], err = a.dial(i)
+	}
+	return channels, err
+}
+
+// onChannel calls f with a channel to node n, and closes its connection. The client's calls have no
+// timeout, so it also closes the connection when ctx ends.
+func (a *amqpCluster) onChannel(ctx context.Context, n int, f func(*amqp.Channel) error) error {
+	conn, ch, err := a.dial(n)
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.CloseDeadline(time.Now()) })()
+	return errors.Join(f(ch), conn.Close())
+}
+
+// newName returns a name that the cluster has not seen.
+func (a *amqpCluster) newName(purpose string) string {
+	a.names++
+	return fmt.Sprint(purpose, a.names)
+}
+
+func (a *amqpCluster) deleteQueues(ctx context.Context, names []string) error {
+	return a.onChannel(ctx, 0, func(ch *amqp.Channel) error { return deleteQueues(ch, names) })
+}
+
+func deleteQueues(ch *amqp.Channel, names []string) error {
+	for _, name := range names {
+		if _, err := ch.QueueDelete(name, false, false, false); err != nil {
+			return fmt.Errorf("delete queue %s: %w", name, err)
+		}
+	}
+	return nil
 }
 
 func (a *amqpCluster) create(_ context.Context, queue string, shards int) error {

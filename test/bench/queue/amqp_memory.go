@@ -22,7 +22,7 @@ func (c *amqpCluster) memoryAtRest(ctx context.Context, s *amqpSettings) (float6
 }
 
 func backlogMemory(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]figure, error) {
-	if _, err := c.perfTest(ctx, s, "backlog", fmt.Sprint("-qpt 1 -y 0 -c 1000 --pmessages ", s.messages)); err != nil {
+	if _, err := c.perfTest(ctx, "backlog", fmt.Sprint("-qpt 1 -y 0 -c 1000 --pmessages ", s.messages)); err != nil {
 		return nil, err
 	}
 	memory, err := c.memoryAtRest(ctx, s)

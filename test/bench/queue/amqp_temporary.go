@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,22 +10,24 @@ import (
 )
 
 // temporaryQueues uses one temporary queue after another, on each node in turn.
-func temporaryQueues(ctx context.Context, s *amqpSettings, c *amqpCluster) (_ []figure, err error) {
-	channels := make([]*amqp.Channel, len(c.urls)) // they end with the cluster
-	for i := range c.urls {
-		if _, channels[i], err = c.dial(i); err != nil {
-			return nil, err
-		}
-	}
+func temporaryQueues(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]figure, error) {
 	var samples []time.Duration
-	begin := time.Now().Add(s.duration / 10) // after the warm-up
-	for i := 0; time.Since(begin) < s.duration; i++ {
-		took, err := useTemporaryQueue(ctx, channels[i%len(channels)])
+	length := s.duration / time.Duration(len(c.urls))
+	for node := range c.urls {
+		err := c.onChannel(ctx, node, func(ch *amqp.Channel) error {
+			for begin := time.Now().Add(length / 10); time.Since(begin) < length; { // after the warm-up
+				took, err := useTemporaryQueue(ctx, ch)
+				if err != nil {
+					return err
+				}
+				if time.Now().After(begin) {
+					samples = append(samples, took)
+				}
+			}
+			return nil
+		})
 		if err != nil {
-			return nil, fmt.Errorf("temporary queue %d: %w", i+1, err)
-		}
-		if time.Now().After(begin) {
-			samples = append(samples, took)
+			return nil, fmt.Errorf("temporary queue at node %d: %w", node+1, err)
 		}
 	}
 	slices.Sort(samples)
@@ -39,8 +40,6 @@ func temporaryQueues(ctx context.Context, s *amqpSettings, c *amqpCluster) (_ []
 // useTemporaryQueue returns the time to declare, bind and consume an exclusive queue, and to get a
 // message through it. Then it deletes the queue.
 func useTemporaryQueue(ctx context.Context, ch *amqp.Channel) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
 	begin := time.Now()
 	queue, err := ch.QueueDeclare("", false, false, true, false, nil)
 	if err != nil {
@@ -56,13 +55,8 @@ func useTemporaryQueue(ctx context.Context, ch *amqp.Channel) (time.Duration, er
 	if err := ch.PublishWithContext(ctx, "amq.direct", queue.Name, false, false, amqp.Publishing{}); err != nil {
 		return 0, err
 	}
-	select {
-	case _, ok := <-deliveries:
-		if !ok {
-			return 0, errors.New("the consumer has ended without a message")
-		}
-	case <-ctx.Done():
-		return 0, fmt.Errorf("wait for the message: %w", ctx.Err())
+	if _, err := nextDelivery(ctx, deliveries); err != nil {
+		return 0, err
 	}
 	took := time.Since(begin)
 	_, err = ch.QueueDelete(queue.Name, false, false, false)

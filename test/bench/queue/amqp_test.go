@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -15,11 +16,28 @@ func TestMeanLeavesOutWarmUpAndEnd(t *testing.T) {
 	}
 }
 
-func TestTableHasRatiosOfCompleteRows(t *testing.T) {
+func TestTableHasMediansAndGaps(t *testing.T) {
+	var table figureTable
+	for pass, rate := range []float64{900, 100, 400} {
+		table.add("balsa", pass, []figure{{"rate", rate}, {"latency", 1}})
+	}
+	table.add("rabbitmq", 2, []figure{{"rate", 200}})
 	var out strings.Builder
-	printFigures(&out, []string{"balsa", "rabbitmq"}, [][]figure{{{"rate", 900}, {"latency", 1}}, {{"rate", 300}}})
+	table.print(&out, []string{"balsa", "rabbitmq"})
 	got := strings.Join(strings.Fields(out.String()), " ")
-	if want := "| rate | 900 | 300 | 3.00 |"; !strings.HasSuffix(got, want) {
-		t.Errorf("got %q, want it to end with %q", got, want)
+	want := "| rate | 400 (100 to 900) | 200 | 2.00 | | latency | 1.00 (1.00 to 1.00) | – | – |"
+	if !strings.Contains(got, want) {
+		t.Errorf("got %q, want it to contain %q", got, want)
+	}
+}
+
+func TestQueuesOfALoad(t *testing.T) {
+	if got, err := perfTestLoad("-x 1 -qpt 2").queues("a"); err != nil || !slices.Equal(got, []string{"a-1", "a-2"}) {
+		t.Errorf("got %q, %v", got, err)
+	}
+	for _, bad := range []perfTestLoad{"", "-qpt", "-qpt 0", "-qpt -x 1"} {
+		if _, err := bad.queues("a"); err == nil {
+			t.Errorf("%q: no error", bad)
+		}
 	}
 }

@@ -9,7 +9,7 @@
 //
 // The subcommand amqp measures balsa and RabbitMQ through AMQP, mostly with RabbitMQ's PerfTest.
 //
-//	scripts/amqp-bench.sh -systems balsa -measure throughput,latency -duration 10s
+//	scripts/amqp-bench.sh -systems balsa -measure throughput,distance -duration 10s
 package main
 
 import (
