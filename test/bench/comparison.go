@@ -1,12 +1,16 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"slices"
+	"time"
 
 	"balsa/test/bench/measure"
 )
@@ -29,24 +33,65 @@ func measureInterleaved(ctx context.Context, s *settings, programs *programs) er
 	r := &results{warmUps: map[string][]warmth{}}
 	c := &comparison{settings: s, programs: programs, running: map[string]*peer{}, results: r}
 	defer c.stopAll()
-	for pass := 0; len(s.rows(pass)) > 0 && ctx.Err() == nil; pass++ {
-		c.prepare(ctx)
-		for _, row := range s.rows(pass) {
-			if c.measureRow(ctx, pass, row) != nil {
+	if s.out == "" {
+		c.measure(ctx, os.Stdout)
+	} else {
+		c.measureIntoFiles(ctx)
+	}
+	c.stopAll()
+	return cmp.Or(errors.Join(c.failures...), ctx.Err())
+}
+
+// measureIntoFiles finishes one kind after another on the same clusters, so a JVM warms up once, and an
+// interruption loses one kind at most. The report of a kind is KIND.md, or KIND.incomplete if it has
+// gaps.
+func (c *comparison) measureIntoFiles(ctx context.Context) {
+	all := *c.settings
+	for _, kind := range all.run {
+		if ctx.Err() != nil {
+			return
+		}
+		one, failures := all, len(c.failures)
+		one.run = []string{kind}
+		c.settings, c.results = &one, &results{warmUps: c.results.warmUps}
+		report := bytes.NewBufferString(heading())
+		c.measure(ctx, report)
+		name := kind + ".md"
+		if len(c.failures) > failures || ctx.Err() != nil {
+			name = kind + ".incomplete"
+		}
+		fmt.Fprintln(os.Stderr, time.Now().Format(time.TimeOnly), "write", name)
+		c.fail(name, os.WriteFile(filepath.Join(c.out, name), report.Bytes(), 0o644))
+		c.fail(name, syncDisk(c.out))
+	}
+}
+
+// measure runs all passes, and writes the report. Rows that restart a node wait until the other rows
+// have had all their passes, because a JVM is cold after a restart.
+func (c *comparison) measure(ctx context.Context, out io.Writer) {
+	for _, restarts := range []bool{false, true} {
+		for pass := 0; ctx.Err() == nil; pass++ {
+			rows := slices.DeleteFunc(c.rows(pass), func(r row) bool { return r.restarts != restarts })
+			if len(rows) == 0 {
 				break
+			}
+			c.prepare(ctx)
+			for _, row := range rows {
+				if c.measureRow(ctx, pass, row) != nil {
+					break
+				}
 			}
 		}
 	}
-	if s.runs("partitions") {
+	if c.runs("partitions") {
 		c.measureAlone(ctx)
 	}
-	c.stopAll()
-	r.report(os.Stdout, s)
-	if curves := r.curves(s.peers, s.rates); s.runs("curve") && len(curves) > 0 {
-		fmt.Fprintln(os.Stderr, "chart:", s.chart)
-		c.fail("chart", os.WriteFile(s.chart, []byte(drawChart(curves)), 0o644))
+	c.stopBroken()
+	c.results.report(out, c.settings)
+	if curves := c.results.curves(c.peers, c.rates); c.runs("curve") && len(curves) > 0 {
+		fmt.Fprintln(os.Stderr, "chart:", c.chart)
+		c.fail("chart", os.WriteFile(c.chart, []byte(drawChart(curves)), 0o644))
 	}
-	return cmp.Or(errors.Join(c.failures...), ctx.Err())
 }
 
 // fail records an error, if there is one. The run goes on.
@@ -84,7 +129,7 @@ func (c *comparison) measureRow(ctx context.Context, pass int, row row) error {
 				continue
 			}
 			where := fmt.Sprintf("pass %d of %d, %s, %s", pass+1, row.passes, row.name, name)
-			fmt.Fprintln(os.Stderr, where)
+			fmt.Fprintln(os.Stderr, time.Now().Format(time.TimeOnly), where)
 			before := measure.ReadTicks()
 			if err := c.runTrial(ctx, name, attempt, row.run); err != nil {
 				// A failed trial may have no sample. Its attempt must not seem quiet for that.

@@ -47,12 +47,20 @@ const (
 	javaFixedRate  = "linger.ms=0"
 )
 
-// javaLoads returns the workloads at full speed, and one load at a fixed rate.
+// javaLoads returns the loads of -java-workloads. Without that flag it returns the workloads at full
+// speed, and one load at a fixed rate.
 func (s *settings) javaLoads() []javaLoad {
 	var all []javaLoad
-	for _, w := range s.workloads {
+	workloads := s.javaWorkloads
+	if workloads == nil {
+		workloads = s.workloads
+	}
+	for _, w := range workloads {
 		records := int64(min(nominalBytes/float64(w.size), nominalRecords) * s.produce.Seconds())
 		all = append(all, javaLoad{w, w.String(), -1, records, javaFullSpeed})
+	}
+	if s.javaWorkloads != nil {
+		return all
 	}
 	fixed := spread{5000, 12}
 	records := max(2, int64(float64(fixed.rate)*s.latency.Seconds()))

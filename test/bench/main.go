@@ -65,7 +65,7 @@ func bench(ctx context.Context, s *settings) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("`go run ./test/bench %s`\n\n%s\n\n", strings.Join(os.Args[1:], " "), measure.Machine())
+	fmt.Print(heading())
 	switch s.run[0] {
 	case "idle":
 		return measureIdle(ctx, s, programs)
@@ -79,4 +79,9 @@ func bench(ctx context.Context, s *settings) (err error) {
 		return measurePolls(ctx, s, programs)
 	}
 	return measureInterleaved(ctx, s, programs)
+}
+
+// heading returns the start of a report: the command and the machine.
+func heading() string {
+	return fmt.Sprintf("`go run ./test/bench %s`\n\n%s\n\n", strings.Join(os.Args[1:], " "), measure.Machine())
 }

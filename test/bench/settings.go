@@ -42,6 +42,7 @@ type settings struct {
 	events          []string      // of the tails measurement
 	eventBytes      int64         // of the topic to which an event happens
 	window          time.Duration // least length of the load beside an event
+	javaWorkloads   []workload    // nil: the workloads, and a fixed rate
 	javaExtra       string        // properties of the producer
 	topics          int           // of the partitions measurement
 	topicParts      int
@@ -56,6 +57,7 @@ type settings struct {
 	costs           bool
 	parent          string // of the directory with the servers' data
 	kafka           string
+	out             string // directory for a report of each kind; "": one report is printed
 }
 
 // together are the measurements that can be combined, and togetherPeers is their default.
@@ -93,6 +95,8 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	flags.IntVar(&s.inFlight, "in-flight", 8192, "records on their way at most while throughput is measured")
 	flags.DurationVar(&s.disk, "disk", 5*time.Second, "length of each measurement of the disk's limit; 0: none")
 	flags.StringVar(&s.javaExtra, "java-properties", "", "more NAME=VALUE for the producer of ProducerPerformance, with spaces between them")
+	javaWorkloads := flags.String("java-workloads", "",
+		"PARTITIONSxVALUE_BYTES of ProducerPerformance at full speed; default: -workloads, and a fixed rate")
 	many := flags.String("partitions", "10x1000", "TOPICSxPARTITIONS of the partitions measurement")
 	flags.IntVar(&s.partitionPasses, "partitions-passes", 1, "passes of the partitions measurement")
 	flags.DurationVar(&s.recovery, "recovery", 6*time.Minute, "how long the partitions measurement waits for a healthy cluster")
@@ -105,6 +109,7 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 	flags.BoolVar(&s.costs, "costs", false, "print processor time and disk writes, too")
 	flags.StringVar(&s.parent, "dir", "", "where servers keep their data while they run; default a temporary directory")
 	flags.StringVar(&s.kafka, "kafka", "", "directory with the jars of Apache Kafka; default: fetch them with Maven")
+	flags.StringVar(&s.out, "out", "", "directory that gets KIND.md as soon as a kind has had all its passes")
 	if err := flags.Parse(args); err != nil {
 		return nil, err
 	}
@@ -118,6 +123,11 @@ func parse(flags *flag.FlagSet, args []string) (*settings, error) {
 		}
 	}
 	each("workloads", *workloads, 2, func(n []int) { s.workloads = append(s.workloads, workload{int32(n[0]), n[1]}) })
+	if *javaWorkloads != "" {
+		each("java-workloads", *javaWorkloads, 2, func(n []int) {
+			s.javaWorkloads = append(s.javaWorkloads, workload{int32(n[0]), n[1]})
+		})
+	}
 	each("spreads", *spreads, 2, func(n []int) { s.spreads = append(s.spreads, spread{n[0], int32(n[1])}) })
 	each("rates", *rates, 1, func(n []int) { s.rates = append(s.rates, n[0]) })
 	each("partitions", *many, 2, func(n []int) { s.topics, s.topicParts = n[0], n[1] })
@@ -188,6 +198,15 @@ func (s *settings) check() error {
 	}
 	if _, err := os.Stat(filepath.Dir(s.chart)); err != nil && s.runs("curve") {
 		return fmt.Errorf("-chart %q: %w", s.chart, err)
+	}
+	if s.out == "" {
+		return nil
+	}
+	if !slices.Contains(together, s.run[0]) {
+		return fmt.Errorf("-out needs a -run with some of %s", strings.Join(together, ", "))
+	}
+	if info, err := os.Stat(s.out); err != nil || !info.IsDir() {
+		return fmt.Errorf("-out %q: want a directory that exists", s.out)
 	}
 	return nil
 }

@@ -43,6 +43,7 @@ func TestRefusedFlags(t *testing.T) {
 		"-partitions 10", "-partitions 1x1,2x2", "-produce-bytes 0", "-produce 0s", "-rates 0", "-run curve -chart missing/a.svg",
 		"-steal -1", "-steal 101", "-steal NaN", "-partitions-passes 0", "-extra-passes 0",
 		"-run distance -peers balsa-1", "-run distance,spread", "-round-trip 0s", "-repeats 0", "-operations none",
+		"-out missing", "-run sqs -out .", "-java-workloads 12",
 	} {
 		if _, err := parseLine(line); err == nil {
 			t.Errorf("%s: no error", line)

@@ -27,10 +27,12 @@ var events = []event{
 	{"replay", (*scene).coldReplay},
 	{"producer", (*scene).fastProducer},
 	{"creation", (*scene).creation},
-	// These come last, because a JVM is cold after its restart.
 	{"return", (*scene).nodeReturns},
 	{"small-batches", (*scene).smallBatches},
 }
+
+// restartingEvents restart a node.
+var restartingEvents = []string{"return", "small-batches"}
 
 func eventNames() (names []string) {
 	for _, e := range events {

@@ -22,54 +22,59 @@ type trial struct {
 
 // row is a measurement that all peers take alternately.
 type row struct {
-	name   string
-	passes int
-	run    func(*trial, context.Context) error
+	name     string
+	passes   int
+	run      func(*trial, context.Context) error
+	restarts bool // a node
 }
 
 // rows returns the measurements of a pass in their order. Loads that can overload a peer come late.
 // The first pass is 0.
 func (s *settings) rows(pass int) []row {
 	var all []row
+	add := func(name string, passes int, run func(*trial, context.Context) error) {
+		all = append(all, row{name: name, passes: passes, run: run})
+	}
 	if s.runs("throughput") {
 		for _, w := range s.workloads {
-			all = append(all, row{w.String(), s.passes, func(t *trial, ctx context.Context) error {
+			add(w.String(), s.passes, func(t *trial, ctx context.Context) error {
 				return t.measureThroughput(ctx, w)
-			}})
+			})
 		}
 	}
 	if s.runs("java") {
 		for _, l := range s.javaLoads() {
 			name := "ProducerPerformance, " + l.name
-			all = append(all, row{name, s.extraPasses, func(t *trial, ctx context.Context) error {
+			add(name, s.extraPasses, func(t *trial, ctx context.Context) error {
 				return t.measureJava(ctx, l)
-			}})
+			})
 		}
 	}
 	if s.runs("latency") {
-		all = append(all, row{"latency", s.passes, (*trial).measureLatency})
+		add("latency", s.passes, (*trial).measureLatency)
 	}
 	for _, w := range s.fixedRates() {
 		passes := s.extraPasses
 		if s.runs("spread") && slices.Contains(s.spreads, w) {
 			passes = s.passes
 		}
-		all = append(all, row{w.String(), passes, func(t *trial, ctx context.Context) error {
+		add(w.String(), passes, func(t *trial, ctx context.Context) error {
 			return t.measureSpread(ctx, w)
-		}})
+		})
 	}
 	for _, e := range events {
 		if s.runs("tails") && slices.Contains(s.events, e.name) {
-			all = append(all, row{"tail beside " + e.name, s.passes, func(t *trial, ctx context.Context) error {
+			add("tail beside "+e.name, s.passes, func(t *trial, ctx context.Context) error {
 				return t.measureTail(ctx, e)
-			}})
+			})
+			all[len(all)-1].restarts = slices.Contains(restartingEvents, e.name)
 		}
 	}
 	for _, o := range operations {
 		if s.runs("distance") && slices.Contains(s.operations, o.name) {
-			all = append(all, row{"distance, " + o.name, s.passes, func(t *trial, ctx context.Context) error {
+			add("distance, "+o.name, s.passes, func(t *trial, ctx context.Context) error {
 				return t.measureDistance(ctx, o)
-			}})
+			})
 		}
 	}
 	return slices.DeleteFunc(all, func(r row) bool { return pass >= r.passes })
