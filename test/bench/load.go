@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -55,6 +56,22 @@ func produce(ctx context.Context, p *peer, cl *kgo.Client, l load) (sample, erro
 		return sample{}, err
 	}
 	return sampleOf(l, meter, m)
+}
+
+// produceAndSync is produce, but its cost includes the pages that are still dirty at the end. Otherwise
+// a peer without fsync would seem to write little during a short load.
+func (t *trial) produceAndSync(ctx context.Context, cl *kgo.Client, l load) (sample, error) {
+	sent, err := produce(ctx, t.peer, cl, l)
+	if err != nil {
+		return sent, err
+	}
+	m, err := measure.Start(nil)
+	if err := cmp.Or(err, syncDisk(t.dir)); err != nil {
+		return sent, err
+	}
+	_, late, err := m.Stop()
+	sent.cost.Written += late.Written
+	return sent, err
 }
 
 // sampleOf returns the outcome of a load that has just ended.

@@ -54,7 +54,7 @@ func (t *trial) measureSpread(ctx context.Context, w spread) error {
 	}
 	before := measure.ReadTicks()
 	err := t.onTopic(ctx, l, func(cl *kgo.Client) error {
-		sent, err := produce(ctx, t.peer, cl, l)
+		sent, err := t.produceAndSync(ctx, cl, l)
 		if err == nil {
 			t.add(w.String(), sent)
 		}

@@ -53,7 +53,7 @@ func (t *trial) measureThroughput(ctx context.Context, w workload) error {
 		if err != nil {
 			return err
 		}
-		sent, err := produce(ctx, t.peer, cl, l)
+		sent, err := t.produceAndSync(ctx, cl, l)
 		if err != nil {
 			return err
 		}
