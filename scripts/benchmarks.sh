@@ -12,7 +12,7 @@ set -euo pipefail
 
 # These share their clusters, so that Kafka's JVM warms up once. Tails come last: they restart a node.
 streams=(throughput java spread tails)
-others=(distance amqp-distance amqp amqp-memory queues sqs)
+others=(distance amqp-distance amqp sqs queues amqp-memory)
 
 die() {
   echo "benchmarks.sh: $*" >&2
@@ -33,9 +33,10 @@ prepare() {
   said=$(scripts/amqp-bench.sh -h 2>&1) || die "$said" # installs PerfTest and RabbitMQ, and builds balsa
 }
 
-# Each function has the flags of the full run. Those of a trial follow them, and so replace them.
+# The flags of a trial follow those of the full run, and so replace them. No row is repeated for its
+# steal time, because the run would have no bound.
 bench() {
-  go run ./test/bench -steal 20 "$@" ${trial:+-passes 1 -extra-passes 1 -warm-up 4s -produce 2s -latency 2s} \
+  go run ./test/bench -steal 100 "$@" ${trial:+-passes 1 -extra-passes 1 -warm-up 4s -produce 2s -latency 2s} \
     ${trial:+-disk 200ms -window 1s -event-bytes 150000000 -repeats 3}
 }
 
@@ -53,12 +54,12 @@ measure() {
   distance) bench -run distance -warm-up 3m -operations lone,rate,full,near-full -latency 20s -produce 15s ;;
   amqp-distance) amqp -measure distance ;;
   amqp) amqp -measure throughput,temporary,broadcast -duration 12s ;;
-  amqp-memory) amqp -measure backlog,connections,idle -messages 200000 -duration 4s ;;
+  sqs) bench -run sqs -warm-up 4m -produce 15s ;;
   queues)
     scripts/queue-bench.sh -systems balsa,balsa-amqp,rabbitmq -workloads 1x1024 -duration 10s -workers 100 \
       -latency 14s ${trial:+-passes 1 -duration 1s -latency 2s}
     ;;
-  sqs) bench -run sqs -warm-up 4m -produce 15s ;;
+  amqp-memory) amqp -measure backlog,connections,idle -messages 200000 -duration 4s ;;
   esac
 }
 
@@ -82,7 +83,9 @@ combine() {
   {
     echo "# $("$BALSA_BINARY" version | head -n 1)"
     for section in "${streams[@]}" "${others[@]}"; do
-      [ ! -s "$dir/$section.md" ] || printf '\n## %s\n\n%s\n' "$section" "$(cat "$dir/$section.md")"
+      [ -s "$dir/$section.md" ] || continue
+      printf '\n## %s\n\n%s\n' "$section" "$(cat "$dir/$section.md")"
+      rm -f "$dir/$section.incomplete" # of an earlier attempt
     done
   } >"$dir/all.md"
 }
