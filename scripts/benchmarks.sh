@@ -36,8 +36,8 @@ prepare() {
 # The flags of a trial follow those of the full run, and so replace them. No row is repeated for its
 # steal time, because the run would have no bound.
 bench() {
-  go run ./test/bench -steal 100 "$@" ${trial:+-passes 1 -extra-passes 1 -warm-up 4s -produce 2s -latency 2s} \
-    ${trial:+-disk 200ms -window 1s -event-bytes 150000000 -repeats 3}
+  go run ./test/bench -steal 100 -rest 1m "$@" ${trial:+-passes 1 -extra-passes 1 -warm-up 4s -produce 2s} \
+    ${trial:+-latency 2s -disk 200ms -window 1s -event-bytes 150000000 -repeats 3}
 }
 
 amqp() {
@@ -59,7 +59,7 @@ measure() {
     scripts/queue-bench.sh -systems balsa,balsa-amqp,rabbitmq -workloads 1x1024 -duration 10s -workers 100 \
       -latency 14s ${trial:+-passes 1 -duration 1s -latency 2s}
     ;;
-  amqp-memory) amqp -measure backlog,connections,idle -messages 200000 -duration 4s ;;
+  amqp-memory) amqp -measure backlog,connections,idle -messages 200000 -connections 3000 -duration 6s ;;
   esac
 }
 
