@@ -37,7 +37,7 @@ prepare() {
 # steal time, because the run would have no bound.
 bench() {
   go run ./test/bench -steal 100 -rest 1m "$@" ${trial:+-passes 1 -extra-passes 1 -warm-up 4s -produce 2s} \
-    ${trial:+-latency 2s -disk 200ms -window 1s -event-bytes 150000000 -repeats 3}
+    ${trial:+-latency 2s -disk 200ms -window 1s -event-bytes 150000000 -rate 10 -repeats 3}
 }
 
 amqp() {
