@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/test/bench/distance"
 	"balsa/test/bench/measure"
+	"balsa/test/internal/distance"
 )
 
 // placement says which nodes are far away during an operation.

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/test/bench/distance"
 	"balsa/test/harness"
+	"balsa/test/internal/distance"
 )
 
 // peer is a running server under measurement.

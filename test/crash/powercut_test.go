@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"balsa/test/bench/distance"
 	"balsa/test/harness"
+	"balsa/test/internal/distance"
 	"balsa/test/internal/lossy"
 )
 

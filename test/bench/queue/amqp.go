@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"balsa/test/bench/distance"
 	"balsa/test/bench/measure"
+	"balsa/test/internal/distance"
 )
 
 // amqpSettings are the command line of the subcommand amqp.

@@ -9,7 +9,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"balsa/test/bench/distance"
+	"balsa/test/internal/distance"
 )
 
 // amqpCluster is balsa or RabbitMQ with clients of AMQP. As a system it has quorum queues, publisher

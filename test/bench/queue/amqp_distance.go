@@ -9,7 +9,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"balsa/test/bench/distance"
+	"balsa/test/internal/distance"
 )
 
 // distantClient is a client beside one node, while the nodes are far from each other. It repeats an

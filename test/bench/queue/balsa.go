@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/keylimit"
-	"balsa/test/bench/distance"
 	"balsa/test/harness"
+	"balsa/test/internal/distance"
 )
 
 // balsa runs three nodes with default settings: a record is acknowledged after a majority has

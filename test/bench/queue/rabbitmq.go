@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"balsa/test/bench/distance"
 	"balsa/test/harness"
+	"balsa/test/internal/distance"
 )
 
 // rabbitMQ is three nodes of RabbitMQ. Its quorum queues sync to the disk before they confirm.
