@@ -17,17 +17,43 @@ func TestExclusiveQueueTakesThreeRoundTrips(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistantCluster(t)
 		for i, s := range d.nodes {
-			c, other, name := d.connect(s), d.connect(d.nodes[(i+1)%3]), fmt.Sprint("replies", i)
+			c, other, name := d.connect(s), d.connect(d.nodes[(i+1)%3]), ""
 			limited := amqp.Table{}.With("x-max-length", int32(1))
 			d.wantTrips(s, "queue.declare", 3, func() {
-				c.Do(&amqp.QueueDeclare{Queue: name, Exclusive: true, Arguments: limited})
+				name = d.declareUnnamed(c, &amqp.QueueDeclare{Exclusive: true, Arguments: limited})
 			})
 			d.must(c.Publish(amqpclient.Message{Key: name, Body: "dropped"}))
 			d.must(other.Publish(amqpclient.Message{Key: name, Body: "first"}))
 			c.Do(&amqp.BasicConsume{Queue: name})
 			d.wantDelivery(c, "first")
-			d.wantListed(name)
+			d.wantListed(routing.Name{VHost: "/", Name: name}.Topic())
 		}
+	})
+}
+
+// declareUnnamed returns the name that the server gives a queue.
+func (d *distantCluster) declareUnnamed(c *amqpclient.Conn, m *amqp.QueueDeclare) string {
+	d.Helper()
+	a, err := c.Call(m)
+	d.must(err)
+	return a.Method.(*amqp.QueueDeclareOK).Queue
+}
+
+func TestExclusiveQueueCannotTakeTheNameOfAConsumerGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		s := d.nodes[0]
+		c := d.connectPublisher(s)
+		commit := kmsg.NewPtrOffsetCommitRequest()
+		commit.Group, commit.Generation = "taken", -1
+		commit.Topics = []kmsg.OffsetCommitRequestTopic{{
+			Topic: "first", TopicID: s.Image().TopicsByName["first"].ID,
+			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{LeaderEpoch: -1}},
+		}}
+		_, err := commit.RequestWith(t.Context(), s.Client(s.self()))
+		d.must(err)
+		_, err = c.Call(&amqp.QueueDeclare{Queue: "taken", Exclusive: true})
+		wantReplyCode(t, err, amqp.PreconditionFailed)
 	})
 }
 
@@ -53,9 +79,10 @@ func TestListingDoesNotInterruptAConsumer(t *testing.T) {
 		d := newDistantCluster(t)
 		s := d.nodes[0]
 		c := d.connectPublisher(s)
-		c.Do(&amqp.QueueDeclare{Queue: "replies", Exclusive: true}, &amqp.BasicConsume{Queue: "replies"})
+		name := d.declareUnnamed(c, &amqp.QueueDeclare{Exclusive: true})
+		c.Do(&amqp.BasicConsume{Queue: name})
 		d.wantTrips(s, "a delivery", 0, func() {
-			d.must(c.Publish(amqpclient.Message{Key: "replies", Body: "reply"}))
+			d.must(c.Publish(amqpclient.Message{Key: name, Body: "reply"}))
 			d.wantDelivery(c, "reply")
 		})
 	})
@@ -63,26 +90,27 @@ func TestListingDoesNotInterruptAConsumer(t *testing.T) {
 
 func TestShortLivedExclusiveQueueLeavesNothing(t *testing.T) {
 	for name, end := range map[string][]amqp.Method{
-		"deleted":     {&amqp.QueueDelete{Queue: "replies"}},
-		"auto-delete": {&amqp.BasicConsume{Queue: "replies", Consumer: "c"}, &amqp.BasicCancel{Consumer: "c"}},
-		"purged":      {&amqp.QueuePurge{Queue: "replies"}},
-		"consumed":    {&amqp.BasicConsume{Queue: "replies"}},
+		"deleted":     {&amqp.QueueDelete{}},
+		"auto-delete": {&amqp.BasicConsume{Consumer: "c"}, &amqp.BasicCancel{Consumer: "c"}},
+		"purged":      {&amqp.QueuePurge{}},
+		"consumed":    {&amqp.BasicConsume{}},
 		"unused":      nil,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newDistantCluster(t)
 			for _, s := range d.nodes {
 				c := d.connect(s)
-				c.Do(&amqp.QueueDeclare{Queue: "replies", Exclusive: true, AutoDelete: true})
+				queue := d.declareUnnamed(c, &amqp.QueueDeclare{Exclusive: true, AutoDelete: true})
+				replies := routing.Name{VHost: "/", Name: queue}.Topic()
 				c.Do(end...)
-				if name == "auto-delete" && s.Image().TopicsByName["replies"] != nil {
+				if name == "auto-delete" && s.Image().TopicsByName[replies] != nil {
 					t.Errorf("node %d has the queue after cancel-ok", s.node)
 				}
 				c.Drop()
 				time.Sleep(time.Second)
 				groups, err := kmsg.NewPtrListGroupsRequest().RequestWith(t.Context(), s.Client(s.self()))
 				d.must(err)
-				if topic := s.Image().TopicsByName["replies"]; len(groups.Groups) > 0 || topic != nil {
+				if topic := s.Image().TopicsByName[replies]; len(groups.Groups) > 0 || topic != nil {
 					t.Errorf("%s at node %d: groups %v, topic %v", name, s.node, groups.Groups, topic)
 				}
 			}

@@ -3,6 +3,7 @@ package amqpserver
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/queueing"
@@ -48,11 +49,13 @@ func (c *conn) awaitListing(topics ...string) {
 }
 
 // subscribe gives a new queue its group. The only partition of an exclusive queue is on this node, so
-// the state of that group takes no round trip.
+// the state of that group takes no round trip. But a name that the client has chosen may be that of a
+// consumer group, which only the coordinator knows.
 func (c *conn) subscribe(name routing.Name) *amqp.Error {
 	s, topic := c.server, name.Topic()
 	image := s.Machine.Image()
-	if q := image.Routing.Queue(topic); q != nil && q.Exclusive == c.id {
+	generated := strings.HasPrefix(name.Name, routing.ReservedPrefix)
+	if q := image.Routing.Queue(topic); generated && q != nil && q.Exclusive == c.id {
 		partitions := []cluster.TopicPartition{{Topic: image.TopicsByName[topic].ID}}
 		if s.Shares.Initialize(s.life, topic, share.Epoch{Shard: queueing.NoShard, Number: 1}, partitions)[0] == nil {
 			s.listings.add(outboxKey{c.client, topic}, listing{isNew: true})
