@@ -164,7 +164,10 @@ func (f *fleet) dial(ctx context.Context, from, to NodeID) (net.Conn, error) {
 		defer far.Close()
 		r := lostRequest{from: from, to: to}
 		for late := range readAhead(relay, f.distance[to]) {
-			timers.Sleep(f.t.Context(), time.Until(late.due))
+			// In a bubble, timers that are due when they are made can crash the race detector.
+			if wait := time.Until(late.due); wait > 0 {
+				timers.Sleep(f.t.Context(), wait)
+			}
 			if r.frame = late.frame; r.typ == frameHello {
 				h, _ := decodeHello(r.body)
 				r.class = h.class
