@@ -19,7 +19,7 @@ const farTrip = 20 * time.Millisecond
 // distant is a group that node 1 leads, with followers at a distance.
 type distant struct {
 	*fleet
-	appends, ahead [4]atomic.Int64 // requests with entries to each node, and those that were sent ahead
+	appends, ahead [4]atomic.Int64 // for each node: all requests with entries, and the requests sent ahead
 	// hold is called for each append with entries, and may delay its connection. True loses the append.
 	hold atomic.Pointer[func(to NodeID, h appendHeader) bool]
 }

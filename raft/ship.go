@@ -14,7 +14,7 @@ import (
 // whole gap. The follower then receives some entries twice, which is harmless.
 type chunk struct {
 	header  appendHeader
-	entries []*hraft.Log // those that were chosen for it; it may cover fewer
+	entries []*hraft.Log // chosen for it; it may cover fewer
 	records log.Slice
 	// further is the last entry if the chunk reaches beyond entries, see extent. Otherwise it is nil.
 	further *hraft.Log
@@ -42,9 +42,9 @@ func (c *chunk) last() *hraft.Log {
 	return c.entries[min(int(c.header.count), len(c.entries))-1]
 }
 
-// report rewrites the library's request to what the follower has answered. The library takes the
+// report rewrites the library's request to match the answered chunk. The library takes the
 // follower's progress from the last of req.Entries, and asks again for any entries after it. The commit
-// index becomes the one that the follower was told, for remember and noticeCommit.
+// index is the chunk's too, because remember and noticeCommit need it.
 func (c *chunk) report(req *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) {
 	*resp, req.LeaderCommitIndex = c.answer, c.header.commitIndex
 	if last := c.last(); last != nil {
@@ -62,7 +62,7 @@ func (t *groupTransport) sendAlone(s *session, n NodeID, req *hraft.AppendEntrie
 	return c, t.send(s, n, c)
 }
 
-// release frees what a chunk holds until its answer has come.
+// release frees a chunk's records and its slot in the congestion window.
 func (c *chunk) release() {
 	c.records.Release()
 	if c.leave != nil {
