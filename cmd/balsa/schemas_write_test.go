@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/base64"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -202,4 +203,33 @@ func TestUndecodedKeysAreCountedApart(t *testing.T) {
 	w.store(withID(1, ""), "a")
 	w.store(withID(1, ""), "b")
 	w.says("", "consume t -e", 0, "the keys of 2 records were not decoded")
+}
+
+// The registry fails after it has named the subject's versions.
+func TestCopyWaitsForItsOwnVersion(t *testing.T) {
+	w := newWithRegistry(t)
+	w.Add("t-value", sr.TypeAvro, `"bytes"`)
+	w.Add("t-value", sr.TypeAvro, `"string"`)
+	w.store("k", withID(1, "\x02a"))
+	line := w.says("", "consume t -e -o json", 0, "")
+	failing := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, req *http.Request) {
+		if req.URL.Path == "/schemas/ids/1" {
+			schemastest.Unavailable(out, req)
+			return
+		}
+		w.Registry.ServeHTTP(out, req)
+	}))
+	defer failing.Close()
+	w.says(line, "produce t -q -i json --schema-registry "+failing.URL, 1, "unavailable")
+	w.wantLast("%v", withID(1, "\x02a"))
+}
+
+func TestMaxRecordLimitsTheEncodedRecord(t *testing.T) {
+	w := newWithRegistry(t)
+	w.Add("t-value", sr.TypeAvro, `{"type":"array","items":"boolean"}`)
+	list := "[" + strings.Repeat("false,", 99) + "false]" // 601 bytes of JSON, and 108 when encoded
+	for input, line := range map[string]string{"lines": list, "file": list, "json": `{"value":` + list + `}`} {
+		w.says(line, "produce t -q --max-record 108 -i "+input, 0, "")
+		w.says(line, "produce t -q --max-record 107 -i "+input, 1, "longer than 107 bytes")
+	}
 }

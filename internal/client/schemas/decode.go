@@ -35,8 +35,10 @@ func (s *Session) Decode(ctx context.Context, record *kgo.Record) Decoded {
 	}
 	var key, value []byte
 	key, d.KeySchema, d.KeyErr = s.decode(ctx, record, Key, record.Key)
-	if s.isPlainLong(ctx, record, d.KeySchema, d.KeyErr) {
+	if is, mayBe := s.isPlainLong(ctx, record, d.KeySchema, d.KeyErr); is {
 		key, d.KeySchema, d.KeyErr = record.Key, nil, nil
+	} else if mayBe {
+		d.KeySchema.Doubt = longDoubt
 	}
 	value, d.ValueSchema, d.ValueErr = s.decode(ctx, record, Value, record.Value)
 	if d.KeySchema != nil || d.ValueSchema != nil {

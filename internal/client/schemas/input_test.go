@@ -29,7 +29,7 @@ func TestSpellingsOfTimes(t *testing.T) {
 	const want = `"2026-01-31T06:30:00Z"`
 	for _, text := range []string{
 		`"2026-01-31 06:30:00Z"`, `"2026-01-31T08:30:00+0200"`, `"2026-01-31 08:30:00.000+02"`, `"2026-01-31t06:30z"`,
-		`"2026-01-31 01:00:00,0 -0530"`, `"2026-01-31 06:30:00 UTC"`,
+		`"2026-01-31 01:00:00,0 -0530"`, `"2026-01-31 06:30:00 UTC"`, `"2026-01-31 08:30:00 +0200 EET"`,
 	} {
 		got := []string{
 			readBack(t, avro, text), readBack(t, jsonSchema, text), readBack(t, protobuf, fmt.Sprintf(message, text)),

@@ -48,30 +48,26 @@ const longBytes = 8
 const longDoubt = "the key may also be a plain number of eight bytes"
 
 // isPlainLong says whether a key that seems to name a schema is a number in eight bytes. Most of
-// those begin with a zero, as a prefix does. schema and err are the outcome of decoding it. If the
-// key may be either, it sets the schema's Doubt.
-func (s *Session) isPlainLong(ctx context.Context, record *kgo.Record, schema *Schema, err error) bool {
+// those begin with a zero, as a prefix does. schema and err are the outcome of decoding it.
+func (s *Session) isPlainLong(ctx context.Context, record *kgo.Record, schema *Schema, err error) (is, mayBe bool) {
 	if len(record.Key) != longBytes || Key.hasHeader(record) || schema == nil && err == nil ||
 		errors.Is(err, ErrUnavailable) {
-		return false
+		return false, false
 	}
 	if _, absent := s.remember(ctx, query{subject: Key.Subject(record.Topic)}); !absent {
-		return false
+		return false, false
 	}
 	if err != nil {
-		return true
+		return true, true
 	}
 	// The last three bytes fit the schema. That is chance if only values use it.
 	subjects, _ := s.remember(ctx, query{id: schema.ID, usage: true})
 	mayBeKey := func(subject string) bool { return !strings.HasSuffix(subject, "-value") }
 	if len(subjects) > 0 && !slices.ContainsFunc(subjects, mayBeKey) {
-		return true
+		return true, true
 	}
 	ofTopic := func(subject string) bool { return mayBeKey(subject) && strings.HasPrefix(subject, record.Topic+"-") }
-	if !slices.ContainsFunc(subjects, ofTopic) {
-		schema.Doubt = longDoubt
-	}
-	return false
+	return false, !slices.ContainsFunc(subjects, ofTopic)
 }
 
 // remember asks the registry once in a session, so that an outage does not delay each record.

@@ -7,8 +7,10 @@ import (
 )
 
 // writtenTime matches a time of day with an optional date and zone, as databases and programs print it.
+// A zone's name after its offset, as in Go's "+0200 EET", is ignored.
 var writtenTime = regexp.MustCompile(
-	`(?i)^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?(?: ?(Z|UTC)| ?([+-]\d\d)(?::?(\d\d))?)?$`)
+	`(?i)^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?` +
+		`(?: ?(Z|UTC)| ?([+-]\d\d)(?::?(\d\d))?(?: [A-Z]{3,5})?)?$`)
 
 // asRFC3339 rewrites a time such as "2026-01-31 08:00+02" with a T, seconds, and a zone such as
 // +02:00. It adds neither a date nor a zone, and returns other texts as they are.

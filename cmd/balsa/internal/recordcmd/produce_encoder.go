@@ -3,6 +3,7 @@ package recordcmd
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -96,10 +97,11 @@ func (e *partEncoder) encodeCopy(record *kgo.Record, was partEncoding) (err erro
 		}
 	}
 	if keeps {
-		// An edited value may fit only the latest version.
-		if err = e.writeAsBefore(record, was); err == nil || e.part == schemas.Key {
+		err = e.writeAsBefore(record, was)
+		if err == nil || e.part == schemas.Key || errors.Is(err, schemas.ErrUnavailable) {
 			return err
 		}
+		// The value was edited, and may fit the latest version.
 	}
 	if err = e.write(latest, record); err != nil {
 		return err

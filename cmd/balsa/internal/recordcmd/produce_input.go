@@ -33,10 +33,10 @@ type piece struct {
 // interrupt a read from a terminal. The goroutine ends with the input, or with the process.
 func (c *ProduceCmd) readPieces(ctx context.Context, input io.Reader) <-chan piece {
 	limit, split := int(c.MaxRecord), bufio.ScanLines
-	switch c.Input {
-	case inputFile:
+	if c.Input == inputFile {
 		split = wholeInput
-	case inputJSON:
+	}
+	if c.readsJSON() {
 		limit *= jsonOverhead
 	}
 	if c.Input != inputFile {
@@ -119,6 +119,12 @@ func wholeInput(data []byte, atEOF bool) (advance int, token []byte, err error) 
 	return len(data), data, bufio.ErrFinalToken
 }
 
+// readsJSON says whether the input is JSON from which records are made, so that a record may be much
+// smaller than its text.
+func (c *ProduceCmd) readsJSON() bool {
+	return c.Input == inputJSON || c.values != nil && c.values.latest != nil
+}
+
 // skips says whether to ignore a line: with JSON, a schema or a key separator, a blank line is no
 // record.
 func (c *ProduceCmd) skips(text []byte) bool {
@@ -128,7 +134,7 @@ func (c *ProduceCmd) skips(text []byte) bool {
 	if c.KeySeparator != "" {
 		return !bytes.Contains(text, []byte(unescape(c.KeySeparator)))
 	}
-	return c.Input == inputJSON || c.Input != inputFile && c.values != nil && c.values.latest != nil
+	return c.Input != inputFile && c.readsJSON()
 }
 
 // Record makes a record of a piece of the input. number is its line, for errors.
@@ -151,9 +157,6 @@ func (c *ProduceCmd) Record(number int, text []byte) (*kgo.Record, error) {
 				"--input json reads what `balsa consume -o json` prints; without it each line is sent as it is",
 				"line %d: %w", number, err)
 		}
-		if len(record.Key)+len(record.Value) > int(c.MaxRecord) {
-			return nil, c.tooLong(number)
-		}
 	case c.KeySeparator != "":
 		separator := unescape(c.KeySeparator)
 		key, value, found := bytes.Cut(text, []byte(separator))
@@ -166,6 +169,9 @@ func (c *ProduceCmd) Record(number int, text []byte) (*kgo.Record, error) {
 	}
 	if err := c.encode(number, record, from); err != nil {
 		return nil, err
+	}
+	if c.readsJSON() && len(record.Key)+len(record.Value) > int(c.MaxRecord) {
+		return nil, c.tooLong(number)
 	}
 	if c.copy != nil {
 		c.copy.place(record, from)
