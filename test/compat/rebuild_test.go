@@ -79,4 +79,10 @@ func returnOldMachine(f *fixture.Fixture, r release, lost *harness.Node, binary 
 	lost.Argv[0] = binary
 	f.Must(lost.Start())
 	awaitLine(lost, "move this directory away")
+	f.Eventually("the replaced node exits", timeout, func(context.Context) error {
+		if lost.Running() {
+			return errors.New("it still runs")
+		}
+		return nil
+	})
 }
