@@ -20,6 +20,9 @@ var errStore = errors.New("the store fails")
 
 func TestEachRoundIsAPointButTheLast(t *testing.T) {
 	f := newFixture(t)
+	// Even an idle node writes once in each vouchInterval. The test begins with an interval, and ends
+	// before it is this node's turn.
+	f.now = f.now.Truncate(vouchInterval).Add(vouchInterval)
 	f.audit()
 	states := map[int64][]archivetest.Record{}
 	var beforeLast []archivetest.Record
@@ -38,8 +41,8 @@ func TestEachRoundIsAPointButTheLast(t *testing.T) {
 	for range 3 {
 		f.round()
 	}
-	if !slices.Equal(f.Store.Names(), objects) {
-		t.Errorf("an idle node has written %q", f.Store.Names()[len(objects):])
+	if after := f.Store.Names(); !slices.Equal(after, objects) {
+		t.Errorf("an idle node has changed the store from %q to %q", objects, after)
 	}
 	if point, waiting := f.confirmed(), f.writer.Waiting(); point != f.now.Add(-Period).UnixMilli() || waiting != 0 {
 		t.Errorf("confirmed %v, %d waiting", point, waiting)
