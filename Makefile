@@ -1,6 +1,6 @@
 # balsa. `make help` lists the targets.
 
-# 0.4.0+5 is five commits after release 0.4, so packages of later commits count as newer.
+# 0.5.0+3 is three commits after release 0.5, so packages of later commits count as newer.
 # Without the history, as in a shallow clone, the count is 0.
 RELEASE := $(shell grep '^[0-9a-f]' test/compat/releases | tail -n 1)
 VERSION := $(word 2,$(RELEASE)).0+$(shell git rev-list --count $(word 1,$(RELEASE))..HEAD 2>/dev/null || echo 0)

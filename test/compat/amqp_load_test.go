@@ -19,11 +19,11 @@ import (
 	"balsa/test/harness/amqpclient"
 )
 
-// Release 0.4 polls and does not push. While a cluster has both kinds of nodes, a consumer on each node
-// must get messages from the leaders of each kind, and no confirmed message may be lost.
+// While a cluster has nodes of the last release and of this version, a consumer on each node must get
+// messages from the leaders of each kind, and no confirmed message may be lost.
 func TestRollingUpgradeUnderAMQPLoad(t *testing.T) {
 	t.Parallel()
-	u := &upgrade{fixture.New(t, fixture.Options{Name: "amqp-load"}), build(t, "0.4"), current(t)}
+	u := &upgrade{fixture.New(t, fixture.Options{Name: "amqp-load"}), build(t, lastVersion(t)), current(t)}
 	u.Use("", harness.Options{Nodes: 3, Binary: u.release.binary, Flags: []string{"--log-level", "warn"}})
 	ports, err := harness.FreePorts(3)
 	u.Must(err)

@@ -36,7 +36,7 @@ func newArchived(t *testing.T, r release) *archived {
 }
 
 // TestArchive restores the archive of a release with this version. Then it upgrades the cluster
-// under load, takes one node back to the release and forward again, and restores once more.
+// under load, and restores once more. With the last release, one node also goes back and forward again.
 func TestArchive(t *testing.T) { forEachReleaseSince(t, withArchive, upgradeArchive) }
 
 func upgradeArchive(t *testing.T, old release) {
@@ -51,19 +51,24 @@ func upgradeArchive(t *testing.T, old release) {
 			load := a.startLoad()
 			a.checkReleasedBackup(load)
 
-			for _, node := range a.Cluster.Nodes {
-				a.change(node, a.binary, load)
+			if old.last(t) {
+				for _, node := range a.Cluster.Nodes {
+					a.change(node, a.binary, load)
+				}
+			} else {
+				replaceAll(a.Fixture, a.binary)
+				a.write("events")
 			}
 			a.AwaitConfirmed()
 			a.new(a.from("restore", "--running", "--topics", "deleted")...)
 			a.reads("deleted", a.lines["deleted"])
 
-			a.change(a.Cluster.Node(3), a.release.binary, load)
-			a.awaitVerified("point") // a release without leases writes rounds that no lease knows
-			if old.since(t, withLeases) {
+			if old.last(t) {
+				a.change(a.Cluster.Node(3), a.release.binary, load)
+				a.awaitVerified("point")
 				a.AwaitConfirmed() // old and new nodes accept each other's leases
+				a.change(a.Cluster.Node(3), a.binary, load)
 			}
-			a.change(a.Cluster.Node(3), a.binary, load)
 			a.Must(load.Stop(a.Within(timeout)))
 			a.AwaitConfirmed()
 			for _, node := range a.Cluster.Nodes {
@@ -71,7 +76,9 @@ func upgradeArchive(t *testing.T, old release) {
 			}
 			a.reads("events", a.lines["events"])
 			run(t, "", a.binary, a.from("backup", "verify")...)
-			run(t, "", a.release.binary, a.from("backup", "verify")...)
+			if old.last(t) {
+				run(t, "", a.release.binary, a.from("backup", "verify")...)
+			}
 			a.restored("after the upgrade", nil, func(r *archived) {
 				r.hasTopics("deleted", "events", "jobs", "jobs.dead", "load")
 				r.reads("events", a.lines["events"])

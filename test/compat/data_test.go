@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/test/fixture"
@@ -29,81 +30,95 @@ type upgrade struct {
 	binary  string // of the version under test
 }
 
-// The nodes are upgraded one by one while the others serve. All stored data is still there, and
-// open transactions and received messages can be finished. One node is killed instead of stopped.
+// The nodes of the last release are upgraded one by one while the others serve. All stored data is
+// still there, and open transactions and received messages can be finished.
 func TestData(t *testing.T) {
-	binary := current(t)
-	forEachRelease(t, func(t *testing.T, r release) {
-		u := &upgrade{fixture.New(t, fixture.Options{Name: "compat"}), r, binary}
-		u.Use("", harness.Options{
-			Nodes: 3, Binary: r.binary, SQS: !r.first(t), AMQP: r.since(t, withAMQP),
-			Flags: []string{"--log-level", "warn"},
+	withLastRelease(t, func(t *testing.T, r release) {
+		upgradeData(t, r, func(u *upgrade, check func()) {
+			for _, node := range u.Cluster.Nodes {
+				replace(u.Fixture, node, u.binary)
+				check()
+			}
 		})
-		topics, queue, transactions := newTopics(u), newQueue(u), newTransactions(u)
-		var later []interface{ goOn(*upgrade) }
-		if !r.first(t) {
-			later = append(later, newRouting(u), newSQSQueues(u))
-		}
-		if r.since(t, withAMQP) {
-			later = append(later, newExchanges(u))
-		}
-		before := u.look()
-
-		for i, node := range u.Cluster.Nodes {
-			replace(u.Fixture, node, binary)
-			// Groups are missing from lists until they have their next coordinator.
-			u.Eventually("all stored data after the upgrade of "+node.Name, timeout, func(context.Context) error {
-				return missing(before, u.look())
-			})
-			u.addUser(node, i+2)
-		}
-		topics.goOn(u)
-		queue.goOn(u)
-		transactions.goOn(u)
-		for _, data := range later {
-			data.goOn(u)
-		}
 	})
 }
 
-// replace starts a node again with another binary. Node 2 is killed, so that binary has to recover
-// the files of the other.
+// The same holds for each release if all nodes are stopped for the upgrade.
+func TestDataAfterStop(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		upgradeData(t, r, func(u *upgrade, check func()) {
+			replaceAll(u.Fixture, u.binary)
+			check()
+		})
+	})
+}
+
+// upgradeData fills a cluster of a release. replaceNodes upgrades it, and calls check after each step.
+func upgradeData(t *testing.T, r release, replaceNodes func(u *upgrade, check func())) {
+	u := &upgrade{fixture.New(t, fixture.Options{Name: "compat"}), r, current(t)}
+	u.Use("", harness.Options{
+		Nodes: 3, Binary: r.binary, SQS: !r.first(t), AMQP: r.since(t, withAMQP),
+		Flags: []string{"--log-level", "warn"},
+	})
+	data := []interface{ goOn(*upgrade) }{newTopics(u), newQueue(u), newTransactions(u)}
+	if !r.first(t) {
+		data = append(data, newRouting(u), newSQSQueues(u))
+	}
+	if r.since(t, withAMQP) {
+		data = append(data, newExchanges(u))
+	}
+	before := u.look()
+
+	replaceNodes(u, func() {
+		// Groups are missing from lists until they have their next coordinator.
+		u.Eventually("all stored data after the upgrade", timeout, func(context.Context) error {
+			return missing(before, u.look())
+		})
+		u.addUser()
+	})
+	for _, d := range data {
+		d.goOn(u)
+	}
+}
+
+// replace starts a node again with another binary.
 func replace(f *fixture.Fixture, node *harness.Node, binary string) {
+	f.Helper()
+	stop(f, node)
+	node.Argv[0] = binary
+	f.Must(f.Cluster.Restore(f.Within(timeout), node))
+}
+
+// replaceAll stops all nodes, and then starts them with another binary.
+func replaceAll(f *fixture.Fixture, binary string) {
+	f.Helper()
+	for _, node := range f.Cluster.Nodes {
+		stop(f, node)
+		node.Argv[0] = binary
+	}
+	f.Must(f.Cluster.Start(f.Within(timeout)))
+}
+
+// stop ends a node. Node 2 is killed, so the next binary has to recover the files of this one.
+func stop(f *fixture.Fixture, node *harness.Node) {
 	f.Helper()
 	if node.ID == 2 {
 		f.Must(node.Kill())
 	} else {
 		f.Must(node.Stop(timeout))
 	}
-	node.Argv[0] = binary
-	f.Must(f.Cluster.Restore(f.Within(timeout), node))
 }
 
-// addUser creates a user through an upgraded node. That brings records which the first release
-// cannot read, so it must fail as long as there is a node of that version: number old is the first.
-func (u *upgrade) addUser(node *harness.Node, old int) {
+// addUser creates a user through the first node. That needs a feature which the first release lacks.
+func (u *upgrade) addUser() {
 	u.Helper()
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	user := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
 	user.Name, user.Mechanism, user.Iterations, user.Salt, user.SaltedPassword = "ada", 1, 4096, []byte("salt"), make([]byte, 32)
 	req.Upsertions = append(req.Upsertions, user)
-	resp, err := u.NewClient([]string{node.Address}).SeedBrokers()[0].Request(u.Within(timeout), req)
+	resp, err := u.NewClient(u.Brokers[:1]).SeedBrokers()[0].Request(u.Within(timeout), req)
 	u.Must(err)
-	r := resp.(*kmsg.AlterUserSCRAMCredentialsResponse).Results[0]
-	got := ""
-	if r.ErrorMessage != nil {
-		got = *r.ErrorMessage
-	}
-	want := []string{""}
-	if old <= len(u.Cluster.Nodes) && u.release.first(u.T) {
-		want = nil // an old leader is named first, otherwise the first old broker
-		for broker := old; broker <= len(u.Cluster.Nodes); broker++ {
-			want = append(want, fmt.Sprintf("This needs the feature security.version on all brokers. Broker %d does not support this feature.", broker))
-		}
-	}
-	if !slices.Contains(want, got) || (r.ErrorCode == 0) != (got == "") {
-		u.Errorf("a new user through %s: code %d, %q, want one of %q", node.Name, r.ErrorCode, got, want)
-	}
+	u.Must(kerr.ErrorForCode(resp.(*kmsg.AlterUserSCRAMCredentialsResponse).Results[0].ErrorCode))
 }
 
 // old runs a command of the released version, new one of this version.

@@ -3,6 +3,9 @@
 // releases names the commits of those versions; the tests build each of them from the repository's
 // history, so they need a clone that has it.
 //
+// A node runs beside only the last release. So the tests upgrade a cluster of that release node by
+// node, and an older cluster with all nodes stopped.
+//
 //	make compat
 //
 // With the flag -last, the tests build and try only the last release:

@@ -12,8 +12,8 @@ import (
 	"balsa/test/harness"
 )
 
-// The queues of a release without owners go on writing dead letters in a cluster with ACLs, during
-// the upgrade and after it. `balsa doctor` names them until somebody adopts them.
+// The queues of a release without owners go on writing dead letters in a cluster with ACLs after
+// the upgrade. `balsa doctor` names them until somebody adopts them.
 func TestQueuesWithoutOwners(t *testing.T) {
 	t.Parallel()
 	u := &upgrade{fixture.New(t, fixture.Options{Name: "owners"}), build(t, "0.2"), current(t)}
@@ -30,13 +30,8 @@ func TestQueuesWithoutOwners(t *testing.T) {
 		u.old("queue", "nack", "--reject", u.old("queue", "receive", "jobs", "--format", "%r"))
 		u.shows(message, true, "queue", "dead-letters", "jobs")
 	}
-	for i, node := range u.Cluster.Nodes {
-		u.Must(node.Stop(timeout))
-		node.Argv[0] = u.binary
-		u.Must(u.Cluster.Restore(u.Within(timeout), node))
-		u.new("queue", "create", fmt.Sprint("during-", i), "--partitions", "1", "--if-not-exists")
-		reject()
-	}
+	replaceAll(u.Fixture, u.binary)
+	reject()
 	const orphan = "group jobs of jobs, with its dead letters in jobs.dead, has no owner"
 	u.shows(orphan, true, "doctor")
 	u.new("queue", "adopt", "jobs", "jobs.dead")

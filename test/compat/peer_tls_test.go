@@ -20,12 +20,12 @@ import (
 	"balsa/test/harness"
 )
 
-// TestPeerTLS changes a running cluster of a released version to TLS between its brokers, as
+// TestPeerTLS changes a running cluster of the last release to TLS between its brokers, as
 // docs/security.md describes it, and back. Producers write meanwhile, and no record may be lost.
 func TestPeerTLS(t *testing.T) {
 	const topic, partitions = "tls", 6
 	binary := current(t)
-	forEachRelease(t, func(t *testing.T, r release) {
+	withLastRelease(t, func(t *testing.T, r release) {
 		f := fixture.New(t, fixture.Options{Name: "peer-tls"})
 		f.Use("", harness.Options{Nodes: 3, Binary: r.binary, Flags: []string{"--log-level", "info"}})
 		f.CreateTopic(topic, partitions, 3)
@@ -37,11 +37,7 @@ func TestPeerTLS(t *testing.T) {
 
 		released := map[int32][]string{}
 		certificates := issue(f)
-		modes := []string{"optional", "required"}
-		if r.first(t) { // no released node takes part in the way back, so once is enough
-			modes = append(modes, "optional", "off")
-		}
-		for _, mode := range modes {
+		for _, mode := range []string{"optional", "required", "optional", "off"} {
 			for _, node := range f.Cluster.Nodes {
 				if released[node.ID] == nil {
 					released[node.ID] = node.Argv[1:]

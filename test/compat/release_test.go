@@ -78,6 +78,18 @@ func forEachReleaseSince(t *testing.T, version string, test func(t *testing.T, r
 	}
 }
 
+// withLastRelease runs a test of a mixed cluster. A node runs beside no older release.
+func withLastRelease(t *testing.T, test func(t *testing.T, r release)) {
+	t.Helper()
+	forEachReleaseSince(t, lastVersion(t), test)
+}
+
+func lastVersion(t *testing.T) string {
+	t.Helper()
+	all := released(t)
+	return all[len(all)-1].Version
+}
+
 // built has the releases that were compiled, by version. building guards it.
 var (
 	building sync.Mutex
@@ -122,6 +134,12 @@ func build(t *testing.T, version string) release {
 func (r release) first(t *testing.T) bool {
 	t.Helper()
 	return r.version == released(t)[0].Version
+}
+
+// last says whether this is the last release, beside which a node of this version may run.
+func (r release) last(t *testing.T) bool {
+	t.Helper()
+	return r.version == lastVersion(t)
 }
 
 // since says whether this release is the given version or a later one.

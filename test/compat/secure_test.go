@@ -58,6 +58,9 @@ func upgradeSecure(t *testing.T, r release) {
 			u.Must(node.Stop(timeout))
 		}
 		node.Argv[0] = u.binary
+		if !r.last(t) && i+1 < len(u.Cluster.Nodes) {
+			continue // an older cluster is upgraded with all nodes stopped
+		}
 		u.startAll()
 		if now := look(); now != before {
 			t.Errorf("with %d upgraded nodes the cluster has\n%s\nand had\n%s", i+1, now, before)

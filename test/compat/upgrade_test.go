@@ -15,11 +15,11 @@ import (
 	"balsa/test/harness"
 )
 
-// TestRollingUpgrade upgrades a cluster of each release but the first node by node, as
+// TestRollingUpgrade upgrades a cluster of the last release node by node, as
 // docs/upgrade.md describes it, except that one node is killed. Meanwhile clients write, also in
 // transactions, a consumer group reads, and workers empty a queue. No acknowledged record is lost.
 func TestRollingUpgrade(t *testing.T) {
-	forEachReleaseSince(t, "0.2", func(t *testing.T, r release) { upgradeUnderLoad(t, r, current(t)) })
+	withLastRelease(t, func(t *testing.T, r release) { upgradeUnderLoad(t, r, current(t)) })
 }
 
 func upgradeUnderLoad(t *testing.T, old release, binary string) {
