@@ -41,6 +41,15 @@ type Health struct {
 	Routing *RoutingHealth `json:"routing,omitempty"`
 	// TLS is nil if the broker has no certificates.
 	TLS *TLSHealth `json:"tls,omitempty"`
+	// Kept is nil if the metadata explains every log in the broker's data directory.
+	Kept *KeptLogs `json:"kept_logs,omitempty"`
+}
+
+// KeptLogs describes the logs that are not assigned to a broker, and of which it knows no deletion or move.
+type KeptLogs struct {
+	Count   int      `json:"count"`
+	Bytes   int64    `json:"bytes"`
+	Largest []string `json:"largest"` // the folders of some
 }
 
 // TLSHealth has the certificates of a broker's listeners and of its peer port.

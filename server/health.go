@@ -31,6 +31,7 @@ func (s *Server) health() protocol.Health {
 		Archive:        s.archiveHealth(),
 		Queues:         s.queueHealth(),
 		Routing:        s.routingHealth(),
+		Kept:           s.keptLogs(),
 	}
 	if routes := s.relay.Routes(); len(routes) > 0 {
 		h.Unheard = new(int32(slices.Min(slices.Collect(maps.Keys(routes)))))
@@ -50,6 +51,23 @@ func (s *Server) health() protocol.Health {
 		h.TLS = &protocol.TLSHealth{Certificates: all}
 	}
 	return dated(h, time.Now())
+}
+
+// namedLogs is the number of kept logs that a report names. The node's log names all.
+const namedLogs = 10
+
+func (s *Server) keptLogs() *protocol.KeptLogs {
+	all := s.manager.KeptLogs()
+	if len(all) == 0 {
+		return nil
+	}
+	kept := &protocol.KeptLogs{Count: len(all)}
+	for i, k := range all {
+		if kept.Bytes += k.Bytes; i < namedLogs {
+			kept.Largest = append(kept.Largest, k.Dir)
+		}
+	}
+	return kept
 }
 
 // dated sets the time of a report. Clients subtract the backup's lag from it, and a restore to a

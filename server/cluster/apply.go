@@ -20,6 +20,7 @@ func (img *Image) Apply(version uint64, records []Record) *Image {
 		b.apply(r)
 	}
 	b.image.Version, b.image.last = version, img.next(records)
+	b.image.tombstones = img.tombstonesAfter(records)
 	return &b.image
 }
 

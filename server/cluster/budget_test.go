@@ -38,7 +38,7 @@ func declarations(topic TopicID) map[string][]declared {
 	)
 	partitions := []Partition{{Replicas: []raft.NodeID{1}}}
 	return map[string][]declared{
-		"Version": {{fixed: single}}, "last": {{fixed: "maxHistory"}},
+		"Version": {{fixed: single}}, "last": {{fixed: "maxHistory"}}, "tombstones": {{fixed: "maxTombstones"}},
 		"ClusterID":    {{grow: ClusterIDSet{}, fixed: single}},
 		"NextProducer": {{grow: ProducerIDsAllocated{}, fixed: single}},
 		"Features":     {{grow: FeatureSet{}, fixed: "SupportedFeatures"}},

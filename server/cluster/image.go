@@ -88,7 +88,8 @@ type Image struct {
 	// Routing has the exchanges, bindings, declared queues and consumers of AMQP.
 	Routing routing.Topology
 
-	last *history // what the last entry changed; nil: unknown
+	tombstones tombstones // see Removed
+	last       *history   // what the last entry changed; nil: unknown
 }
 
 // NewImage returns the image of an empty cluster.

@@ -16,7 +16,7 @@ func (img *Image) Snapshot() []byte {
 	var e wire.Encoder
 	e.U8(formatVersion)
 	e.U64(img.Version)
-	return seal(appendRecords(e.B, img.records()))
+	return seal(appendRecords(e.B, img.tombstones.appendTo(img.records())))
 }
 
 // RestoreImage is the inverse of Snapshot.
@@ -36,7 +36,11 @@ func RestoreImage(b []byte) (*Image, error) {
 	if err := restorable(records); err != nil {
 		return nil, fmt.Errorf("restore metadata snapshot: %w", err)
 	}
-	return NewImage().Apply(version, records), nil
+	img := NewImage().Apply(version, records)
+	if img.tombstones, err = tombstonesIn(records); err != nil {
+		return nil, fmt.Errorf("restore metadata snapshot: %w", err)
+	}
+	return img, nil
 }
 
 func (img *Image) records() []Record {

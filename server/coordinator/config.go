@@ -83,8 +83,9 @@ func (c Config) environments() environments {
 	}
 	return environments{
 		group: group.Environment{
-			Config: c.Group,
-			Topics: func() group.Topics { return topics{c.Image()} },
+			Config:  c.Group,
+			Topics:  func() group.Topics { return topics{c.Image()} },
+			Deleted: func(topic [16]byte) bool { return c.Image().Deleted(topic) },
 
 			ProducerIDExpiration: expiration,
 			IsQueue:              func(topic string) bool { return c.Resolver != nil && c.Resolver.IsQueue(c.Image(), topic) },

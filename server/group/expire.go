@@ -106,7 +106,7 @@ func (l *Leader) DeleteOrphans(_ time.Time) {
 		if l.writing[id] > 0 {
 			continue
 		}
-		records := s.orphans(id, topics)
+		records := s.orphans(id, topics, l.knowsDeleted)
 		if len(records) > 0 {
 			l.env.Logger.Info("offsets of deleted topics are deleted", "group", id, "offsets", len(records))
 			l.deleteRecords(id, records)
@@ -117,10 +117,10 @@ func (l *Leader) DeleteOrphans(_ time.Time) {
 // orphans returns records that delete the offsets of deleted topics, including pending ones.
 // Deleting an offset also drops all pending offsets of the partition. So an offset stays while a
 // pending one belongs to an existing topic.
-func (g *stored) orphans(id string, topics Topics) (records []record) {
+func (g *stored) orphans(id string, topics Topics, deleted func([16]byte) bool) (records []record) {
 	orphan := func(topic string, o Offset) bool {
 		topicID, _, exists := topics.ByName(topic)
-		return !exists || o.TopicID != topicID
+		return exists && o.TopicID != topicID || !exists && deleted(o.TopicID)
 	}
 	for topic, partitions := range sorted(g.offsets) {
 		for partition, o := range sorted(partitions) {

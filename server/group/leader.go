@@ -30,6 +30,9 @@ type Environment struct {
 	Config Config
 	// Topics returns the current topics.
 	Topics func() Topics
+	// Deleted says whether the metadata records the deletion of a topic. If it is nil, each topic that
+	// Topics lacks counts as deleted.
+	Deleted func(topic [16]byte) bool
 	// ProducerIDExpiration returns the current producer.id.expiration.ms. If it is nil, Config has
 	// the value.
 	ProducerIDExpiration func() time.Duration

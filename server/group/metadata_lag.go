@@ -19,6 +19,12 @@ func (l *Leader) isDeleted(topic topicID) bool {
 	return !exists
 }
 
+// knowsDeleted reports whether a topic that the metadata lacks was deleted. Otherwise the metadata may be
+// an older copy, and the groups must keep their state until the right one is back.
+func (l *Leader) knowsDeleted(topic [16]byte) bool {
+	return l.env.Deleted == nil || topic == [16]byte{} || l.env.Deleted(topic)
+}
+
 // awaitsMetadata reports whether a group has offsets in partitions that this node may not know yet.
 // An answer without them would tell the client that the group has none.
 func (l *Leader) awaitsMetadata(group string) bool {
@@ -29,7 +35,7 @@ func (l *Leader) awaitsMetadata(group string) bool {
 		return g.hasUnknownPartitions(l.env.Topics())
 	}
 	s := l.state.groups[group]
-	return s != nil && len(s.orphans(group, l.env.Topics())) > 0
+	return s != nil && len(s.orphans(group, l.env.Topics(), func([16]byte) bool { return true })) > 0
 }
 
 func (g *shareGroup) hasUnknownPartitions(topics Topics) bool {

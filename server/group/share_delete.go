@@ -151,7 +151,7 @@ func (g *shareGroup) topics() []topicID {
 func (l *Leader) deleteOrphanedShares(g *shareGroup, topics Topics) {
 	orphans := assignment{}
 	for _, topic := range g.topics() {
-		if _, _, ok := topics.ByID(topic); ok {
+		if _, _, ok := topics.ByID(topic); ok || !l.knowsDeleted(topic) {
 			continue
 		}
 		for _, a := range g.partitions {

@@ -97,22 +97,24 @@ type Manager struct {
 	ledgers ledgers
 	image   atomic.Pointer[cluster.Image]
 
-	syncing sync.Mutex // held while replicas are opened or removed; guards the next two fields
+	syncing sync.Mutex // held while replicas are opened or removed; guards the next three fields
 	// mayDelete is false while a starting node replays old metadata, until RemoveOrphans. Data must
 	// not be deleted because of an old image: a later one may assign the replica to this node
 	// again.
 	mayDelete bool
 	// rejoining is set while new replicas join their groups without a vote: see ManagerConfig.
 	rejoining bool
+	// unremoved has the replicas whose removal has failed. Concurrent removals also hold mu to add to it.
+	unremoved map[raft.GroupID]bool
 
 	mu       sync.RWMutex // guards replicas and aside
 	replicas map[raft.GroupID]*localReplica
 	aside    map[raft.GroupID]setAside // replicas that are not open because of an error
 	asides   uint64                    // the occurrence of the last setAside: see there
 
-	warnings      throttle.LogLines[warning] // about producers
-	suspects      suspects
-	removalFailed atomic.Bool // data of a replica that is not assigned may be left: see retryRemovals
+	warnings throttle.LogLines[warning] // about producers
+	suspects suspects
+	kept     atomic.Pointer[[]KeptLog]
 
 	unchecked []raft.GroupID // see checkFiles; only Run uses it
 	damage    atomic.Bool    // see HasDamage
@@ -136,8 +138,8 @@ func NewManager(c ManagerConfig) (*Manager, error) {
 	}
 	m := &Manager{
 		ManagerConfig: c, peers: peer.New(c.Call, c.Logger), logsDir: path.Join(c.Dir, LogsDir),
-		replicas: map[raft.GroupID]*localReplica{},
-		slots:    make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(readMemory),
+		replicas: map[raft.GroupID]*localReplica{}, unremoved: map[raft.GroupID]bool{},
+		slots: make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(readMemory),
 		ledgers: newLedgers(c.Bounds),
 		aside:   map[raft.GroupID]setAside{}, asides: rand.Uint64() | 1, rejoining: c.Rejoining,
 		suspects: suspects{ids: map[raft.GroupID]struct{}{}},
@@ -261,6 +263,8 @@ func (m *Manager) Run(ctx context.Context) {
 		retention := m.Now().Sub(retained) >= m.RetentionCheck
 		if retention {
 			retained = m.Now()
+		}
+		if retention || m.keptChanged() {
 			m.retryRemovals()
 		}
 		m.mu.RLock()

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -49,17 +50,22 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 		if err != nil {
 			m.Logger.Error("could not remove a replica", "group", id, "err", err)
 			if m.mayDelete {
-				m.removalFailed.Store(true)
+				m.mu.Lock()
+				m.unremoved[id] = true
+				m.mu.Unlock()
 			}
 		}
 		return err
 	})
 }
 
-// retryRemovals deletes the data that failed removals have left. Their errors were logged.
+// retryRemovals repeats RemoveOrphans, if that has been called. It deletes the data that failed removals
+// have left, whose errors were logged, and finds logs that were copied in.
 func (m *Manager) retryRemovals() {
-	if m.removalFailed.Swap(false) {
-		_ = m.RemoveOrphans(m.image.Load())
+	m.syncing.Lock()
+	defer m.syncing.Unlock()
+	if m.mayDelete {
+		_ = m.removeOrphans(m.image.Load())
 	}
 }
 
@@ -122,22 +128,19 @@ func (m *Manager) forgetting(image *cluster.Image, id raft.GroupID) func(raft.Gr
 	return m.Host.Remove
 }
 
-// RemoveOrphans deletes the data of replicas that are not assigned to this node. A crash may leave
-// such data, and topics may be deleted while the node is down. image must be current: it has the
-// registration of this start. After an error, the next retention check tries again.
+// RemoveOrphans deletes the data of replicas whose deletion or move the metadata records. A crash may
+// leave such data, and topics may be deleted while the node is down. Any other log that is not assigned
+// to this node stays, see KeptLogs. image must be current: it has the registration of this start. After an
+// error, the next retention check tries again.
 func (m *Manager) RemoveOrphans(image *cluster.Image) error {
-	err := m.removeOrphans(image)
-	if err != nil {
-		m.removalFailed.Store(true)
-	}
-	return err
-}
-
-func (m *Manager) removeOrphans(image *cluster.Image) error {
 	m.syncing.Lock() // so that no replica is opened now
 	defer m.syncing.Unlock()
 	m.mayDelete = true
-	image = m.newest(image)
+	return m.removeOrphans(m.newest(image))
+}
+
+// removeOrphans implements RemoveOrphans. The caller holds m.syncing.
+func (m *Manager) removeOrphans(image *cluster.Image) error {
 	names, err := m.FS.ReadDir(m.logsDir)
 	if err != nil {
 		return fmt.Errorf("list replicas: %w", err)
@@ -149,17 +152,31 @@ func (m *Manager) removeOrphans(image *cluster.Image) error {
 		}
 		return m.FS.RemoveAll(path.Join(m.logsDir, name))
 	})
-	return errors.Join(errs, inParallel(removeConcurrency, names, func(name string) error {
-		id, ok := raft.ParseGroupID(name)
-		if !ok || m.lookup(id) != nil || assigned(image, id, m.Node) {
-			return nil
+	recorded := sync.OnceValue(func() func(raft.GroupID) bool { return image.Removed(m.Node) })
+	var removed []raft.GroupID
+	var kept []string
+	for _, name := range names {
+		switch id, ok := raft.ParseGroupID(name); {
+		case !ok || m.lookup(id) != nil || assigned(image, id, m.Node):
+		case m.unremoved[id] || recorded()(id):
+			removed = append(removed, id)
+		default:
+			kept = append(kept, name)
 		}
-		m.Logger.Info("deleting a replica that is not assigned to this node", "group", id)
+	}
+	m.setKept(kept)
+	errs = errors.Join(errs, inParallel(removeConcurrency, removed, func(id raft.GroupID) error {
+		m.Logger.Info("deleting a replica that was deleted or moved", "group", id)
 		return m.discard(id, m.forgetting(image, id))
 	}))
+	if errs == nil {
+		clear(m.unremoved)
+	}
+	return errs
 }
 
-// ForgetDeleted removes the groups of deleted topics from the term store. image must be current.
+// ForgetDeleted removes groups from the term store if the metadata records the deletion of their topic.
+// image must be current.
 func (m *Manager) ForgetDeleted(image *cluster.Image) error {
 	m.syncing.Lock() // so that no replica is opened now
 	defer m.syncing.Unlock()
@@ -168,9 +185,10 @@ func (m *Manager) ForgetDeleted(image *cluster.Image) error {
 	if err != nil {
 		return fmt.Errorf("list the groups in the term store: %w", err)
 	}
+	removed := image.Removed(raft.NoNode)
 	return inParallel(removeConcurrency, known, func(id raft.GroupID) error {
 		_, exists := image.Partition(id.Topic, id.Partition)
-		if id == raft.MetadataGroup || exists || m.lookup(id) != nil {
+		if exists || !removed(id) || m.lookup(id) != nil {
 			return nil
 		}
 		return m.Host.Remove(id)
@@ -178,7 +196,7 @@ func (m *Manager) ForgetDeleted(image *cluster.Image) error {
 }
 
 // newest returns the newer one of image and the image of the last Sync. The older one may lack a
-// topic, and then all its records would be deleted.
+// move back to this node.
 func (m *Manager) newest(image *cluster.Image) *cluster.Image {
 	if synced := m.image.Load(); synced.Version > image.Version {
 		return synced

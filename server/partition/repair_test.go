@@ -21,12 +21,11 @@ import (
 // has no replicas.
 func (f *fixture) place(p cluster.Partition) {
 	f.t.Helper()
-	next := cluster.NewImage()
-	next.Version = f.image.Version + 1
-	if len(p.Replicas) > 0 {
-		topic := &cluster.Topic{ID: topicID, Name: "t", Partitions: []cluster.Partition{p}}
-		next.Topics[topicID], next.TopicsByName["t"] = topic, topic
+	var r cluster.Record = cluster.PartitionChanged{Topic: topicID, Partition: p}
+	if len(p.Replicas) == 0 {
+		r = cluster.TopicDeleted{ID: topicID}
 	}
+	next := f.image.Apply(f.image.Version+1, []cluster.Record{r})
 	f.image = next
 	f.manager.Sync(next)
 }

@@ -45,6 +45,29 @@ func (e *examination) judgeDisks() []finding {
 	return conclude("disks", fmt.Sprintf("at least %s free on each", human.Bytes(least)), found)
 }
 
+// judgeKeptLogs names the logs that the metadata does not explain. It says nothing if there are none,
+// because nodes of earlier releases do not tell.
+func judgeKeptLogs(all []node) []finding {
+	const remedy = "if topics are missing, stop the node and put its latest `metadata` folder back; " +
+		"if nobody needs these records, delete the folders while the node runs"
+	var found []finding
+	for _, n := range all {
+		if n.Kept == nil {
+			continue
+		}
+		dirs := strings.Join(n.Kept.Largest, ", ")
+		if more := n.Kept.Count - len(n.Kept.Largest); more > 0 {
+			dirs += fmt.Sprintf(", and %d more that its log names", more)
+		}
+		found = append(found, warningf(remedy, "node %d keeps %s (%s) that its metadata does not explain: %s",
+			n.id, human.Plural(int64(n.Kept.Count), "log"), human.Bytes(n.Kept.Bytes), dirs))
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	return conclude("logs", "", found)
+}
+
 // spaceRemedy says how to make space on a disk. A shorter retention is the last choice with an
 // archive, because it deletes the archived records too.
 func spaceRemedy(archive *operator.Archive) string {

@@ -179,7 +179,7 @@ func (e *examination) judgeHealth() []finding {
 	}
 	slices.SortFunc(all, func(a, b node) int { return int(a.id) - int(b.id) })
 	return slices.Concat(judgeClocks(all), judgeSyncs(all), judgeDescriptors(all),
-		judgeCertificates(all), judgeLimits(all))
+		judgeCertificates(all), judgeLimits(all), judgeKeptLogs(all))
 }
 
 // node is a node that tells its health.

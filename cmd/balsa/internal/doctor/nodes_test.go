@@ -52,3 +52,13 @@ func TestOnlyStoppedNodesAreToBeStarted(t *testing.T) {
 		}
 	}
 }
+
+func TestKeptLogs(t *testing.T) {
+	kept := &protocol.KeptLogs{Count: 3, Bytes: 2048, Largest: []string{"logs/a-0", "logs/b-0"}}
+	got := judgeKeptLogs([]node{{id: 1, Health: &protocol.Health{}}, {id: 2, Health: &protocol.Health{Kept: kept}}})
+	const want = "node 2 keeps 3 logs (2.0 KiB) that its metadata does not explain: " +
+		"logs/a-0, logs/b-0, and 1 more that its log names"
+	if len(got) != 1 || got[0].Text != want {
+		t.Errorf("%+v", got)
+	}
+}

@@ -1,0 +1,18 @@
+package group
+
+import "testing"
+
+// The metadata may lack a topic because it is an older copy.
+func TestOffsetsOutlastMetadataThatLacksTheirTopic(t *testing.T) {
+	h := newHarness(t)
+	h.commit("g", 0, 7)
+	h.topics.remove("t")
+	for _, recorded := range []bool{false, true} {
+		h.leader.env.Deleted = func([16]byte) bool { return recorded }
+		h.leader.DeleteOrphans(h.now)
+		h.drain()
+		if s := h.leader.state.groups["g"]; (s == nil || len(s.offsets) == 0) != recorded {
+			t.Errorf("the deletion is recorded: %t, and the group is %+v", recorded, s)
+		}
+	}
+}

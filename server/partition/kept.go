@@ -1,0 +1,68 @@
+package partition
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+
+	"balsa/raft"
+)
+
+// KeptLog is a log that the metadata does not assign to this node, although it records neither a deletion
+// nor a move of it. It may be the only copy of its records, so only an operator deletes it.
+type KeptLog struct {
+	Dir   string
+	Bytes int64
+}
+
+// KeptLogs returns the kept logs, the largest first. It does not touch the disk. The caller must not
+// change the result.
+func (m *Manager) KeptLogs() []KeptLog {
+	if kept := m.kept.Load(); kept != nil {
+		return *kept
+	}
+	return nil
+}
+
+// setKept replaces the kept logs by those with the given names. The caller holds m.syncing.
+func (m *Manager) setKept(names []string) {
+	before := map[string]bool{}
+	for _, k := range m.KeptLogs() {
+		before[k.Dir] = true
+	}
+	var kept []KeptLog
+	for _, name := range names {
+		k := KeptLog{Dir: path.Join(m.logsDir, name)}
+		k.Bytes = m.sizeOf(k.Dir)
+		if kept = append(kept, k); !before[k.Dir] {
+			m.Logger.Warn("keeping a log that the metadata does not explain: see `balsa doctor`",
+				"dir", k.Dir, "bytes", k.Bytes)
+		}
+	}
+	slices.SortStableFunc(kept, func(a, b KeptLog) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	m.kept.Store(&kept)
+}
+
+// keptChanged reports whether a kept log has been deleted by hand, or assigned to this node.
+func (m *Manager) keptChanged() bool {
+	return slices.ContainsFunc(m.KeptLogs(), func(k KeptLog) bool {
+		id, _ := raft.ParseGroupID(path.Base(k.Dir))
+		_, err := m.FS.ReadDir(k.Dir)
+		return errors.Is(err, fs.ErrNotExist) || assigned(m.image.Load(), id, m.Node)
+	})
+}
+
+// sizeOf returns the bytes of the readable files in dir.
+func (m *Manager) sizeOf(dir string) (bytes int64) {
+	names, _ := m.FS.ReadDir(dir)
+	for _, name := range names {
+		if f, err := m.FS.OpenFile(path.Join(dir, name), false); err == nil {
+			size, _ := f.Size()
+			bytes += size
+			_ = f.Close() // nothing was written
+		}
+	}
+	return bytes
+}

@@ -1,0 +1,72 @@
+package partition
+
+import (
+	"testing"
+
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+// restartWith starts the node with an image, as the server does.
+func (f *fixture) restartWith(image *cluster.Image) {
+	f.t.Helper()
+	f.stop()
+	f.image = image
+	f.start()
+	f.must(f.manager.RemoveOrphans(image))
+	f.must(f.manager.ForgetDeleted(image))
+}
+
+func TestUnexplainedLogIsKept(t *testing.T) {
+	elsewhere := cluster.Topic{ID: topicID, Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{2}}}}
+	for name, older := range map[string][]cluster.Record{
+		"the metadata lacks the topic": nil,
+		"the metadata lacks the move":  {cluster.TopicCreated{Topic: elsewhere}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, nil)
+			_, err := f.produce(records(t, -1, -1, -1, "x"))
+			f.must(err)
+			right := f.image
+			f.restartWith(cluster.NewImage().Apply(99, older))
+			f.manager.retryRemovals()
+			if kept := f.manager.KeptLogs(); len(kept) != 1 || kept[0].Bytes == 0 {
+				t.Errorf("kept logs: %v", kept)
+			}
+			if known, err := f.host.Known(); err != nil || len(known) != 1 {
+				t.Errorf("the term store knows %v, %v", known, err)
+			}
+			f.restartWith(right)
+			if got := f.values(0); len(got) != 1 || len(f.manager.KeptLogs()) > 0 {
+				t.Errorf("with the right metadata: values %v, kept logs %v", got, f.manager.KeptLogs())
+			}
+		})
+	}
+}
+
+func TestKeptLogThatIsDeletedByHandIsForgotten(t *testing.T) {
+	f := newFixture(t, nil)
+	f.restartWith(cluster.NewImage())
+	f.must(f.fs.RemoveAll(f.manager.KeptLogs()[0].Dir))
+	if !f.manager.keptChanged() {
+		t.Error("the deletion is not noticed")
+	}
+	if f.manager.retryRemovals(); len(f.manager.KeptLogs()) > 0 {
+		t.Errorf("kept logs: %v", f.manager.KeptLogs())
+	}
+}
+
+// The node never sees the entry of the removal, only a later snapshot.
+func TestRemovalInASnapshotFreesTheSpace(t *testing.T) {
+	moved := cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1}
+	for _, r := range []cluster.Record{
+		cluster.TopicDeleted{ID: topicID}, cluster.PartitionChanged{Topic: topicID, Partition: moved},
+	} {
+		f := newFixture(t, nil)
+		image, err := cluster.RestoreImage(f.image.Apply(1, []cluster.Record{r}).Snapshot())
+		f.must(err)
+		if f.restartWith(image); len(f.onDisk()) > 0 {
+			t.Errorf("%T: left on disk: %v", r, f.onDisk())
+		}
+	}
+}
