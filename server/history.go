@@ -36,7 +36,7 @@ func (s *Server) ledPartitions() []history.Partition {
 	all := s.manager.Partitions()
 	led := make([]history.Partition, 0, len(all))
 	for _, p := range all {
-		l := p.Leadership() // Leads would hurry the election of a partition that no client waits for
+		l := p.Leadership()
 		if l.Leader != s.node || !l.Ready {
 			continue
 		}

@@ -29,7 +29,7 @@ import (
 
 // open creates the parts of the broker. Each step needs the steps before it. A part that must call
 // a later one gets a method of Server, which it does not call before Run. Other brokers can call
-// from openHost on. They get peer.ErrNoService until the service's step has run.
+// from openHost on. They get peer.ErrNoService until all steps have run.
 func (s *Server) open() error {
 	fs, leaders := s.platform.FS, leadership.NewTable(s.node)
 	s.bounds = s.newBounds()
@@ -71,7 +71,11 @@ func (s *Server) open() error {
 	if err := s.openManagement(); err != nil {
 		return err
 	}
-	return s.openAdmin()
+	if err := s.openAdmin(); err != nil {
+		return err
+	}
+	s.services.offer()
+	return nil
 }
 
 // openDataDir locks the data directory, and checks that it is this node's.

@@ -44,7 +44,8 @@ func (s *Server) openHost() error {
 	}
 	host.DeclineAdmission(s.identity.Unasked()) // until the controller has found no obstacle
 	s.host, s.relay = host, leadership.NewRelay(host, host.Alive)
-	s.peers = peer.NewWithState(s.relay, peer.State{
+	s.services = &heldServices{Transport: s.relay}
+	s.peers = peer.NewWithState(s.services, peer.State{
 		Process: host.Incarnation,
 		Leadership: func() raft.Leadership {
 			l, _ := s.machine.WatchLeadership()

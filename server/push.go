@@ -24,6 +24,9 @@ func (s *Server) openPush(memory *delivery.Memory) {
 			if err != nil {
 				return nil, err
 			}
+			if !p.Leads() {
+				s.manager.Hurry(at.Topic, at.Partition)
+			}
 			return p.Delivery(), nil
 		},
 		Engines: func() (all []*delivery.Engine) {

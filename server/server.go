@@ -54,6 +54,7 @@ type Server struct {
 	// The cluster.
 	host       *raft.Host
 	relay      *leadership.RelayTransport
+	services   *heldServices
 	peers      *peer.Peers // typed calls to the other brokers, over relay and host
 	machine    *cluster.Machine
 	resolver   *cluster.Resolver

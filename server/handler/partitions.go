@@ -106,6 +106,9 @@ func (l localPartitions) find(topic cluster.TopicID, p int32) (completeReplica, 
 	if err != nil {
 		return nil, err
 	}
+	if !found.Leads() {
+		l.manager.Hurry(topic, p)
+	}
 	return localReplica{found}, nil
 }
 

@@ -147,7 +147,6 @@ func (p *Partition) leader(currentEpoch log.Epoch) (*raft.Group, raft.Leadership
 		return nil, l, kerr.UnknownLeaderEpoch
 	}
 	if l.Leader != g.Host() || !l.Ready {
-		g.Hurry()
 		return nil, l, kerr.NotLeaderForPartition
 	}
 	return g, l, nil

@@ -20,13 +20,9 @@ import (
 // outlives the message in every replica and snapshot. See docs/internals/adr/0025-schedules.md.
 
 // LastTick returns the last tick of a schedule that this replica has applied, sent or skipped, or the
-// zero time. It also says whether this replica leads. Unlike a client's request, it does not hurry
-// an election.
+// zero time. It also says whether this replica leads.
 func (p *Partition) LastTick(producer int64) (last time.Time, leads bool) {
-	if g := p.group.Load(); g != nil {
-		l := g.Leadership()
-		leads = l.Leader == g.Host() && l.Ready
-	}
+	leads = p.Leads()
 	p.machine.mu.Lock()
 	defer p.machine.mu.Unlock()
 	if state := p.machine.producers.producers[producer]; state != nil {
