@@ -185,7 +185,10 @@ func (u *upgrade) look() map[string][]string {
 // withoutActivity removes the fields of indented JSON that show recent traffic. The nodes measure
 // it all the time, and do not store it.
 func withoutActivity(lines []string) (kept []string) {
-	names := []string{"history", "in_per_second", "out_per_second", "trend", "since", "workers", "worker_list"}
+	names := []string{
+		"history", "in_per_second", "out_per_second", "trend", "since", "workers", "worker_list",
+		"published",
+	}
 	for i := 0; i < len(lines); i++ {
 		indent, rest, _ := strings.Cut(lines[i], `"`)
 		name, value, _ := strings.Cut(rest, `": `)
