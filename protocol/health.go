@@ -41,6 +41,8 @@ type Health struct {
 	Routing *RoutingHealth `json:"routing,omitempty"`
 	// TLS is nil if the broker has no certificates.
 	TLS *TLSHealth `json:"tls,omitempty"`
+	// Unsynced names the topics whose records are acknowledged before an fsync, as in "a, b and 3 more".
+	Unsynced string `json:"unsynced,omitempty"`
 	// Kept is nil if the metadata explains every log in the broker's data directory.
 	Kept *KeptLogs `json:"kept_logs,omitempty"`
 }

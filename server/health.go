@@ -31,6 +31,7 @@ func (s *Server) health() protocol.Health {
 		Archive:        s.archiveHealth(),
 		Queues:         s.queueHealth(),
 		Routing:        s.routingHealth(),
+		Unsynced:       nameSome(s.unsyncedTopics(s.Image())),
 		Kept:           s.keptLogs(),
 	}
 	if routes := s.relay.Routes(); len(routes) > 0 {

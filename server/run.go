@@ -64,6 +64,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.createAdmin(background) })
 	wg.Go(func() { s.createInitial(background) })
 	wg.Go(func() { s.warnOfPlainSchedules(background) })
+	wg.Go(func() { s.warnOfUnsyncedTopics(background) })
 	wg.Go(func() { s.loadDefinitions(background) })
 	wg.Go(func() { s.runSchedules(background) })
 	wg.Go(func() { s.runHistory(background) })

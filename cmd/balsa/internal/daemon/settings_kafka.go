@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"regexp"
@@ -35,6 +36,7 @@ type kafkaConfig struct {
 }
 
 // topicConfigs lists the configs about topics. Of several for one setting the first counts, as in Kafka.
+// It lacks log.flush.interval.messages and .ms: in Kafka they add fsyncs, and here they would remove some.
 func topicConfigs() []kafkaConfig {
 	return []kafkaConfig{
 		{key: "auto.create.topics.enable", setting: "auto-create-topics"},
@@ -46,8 +48,6 @@ func topicConfigs() []kafkaConfig {
 		{key: "socket.request.max.bytes", setting: "max-request-bytes"}, // bounds message.max.bytes
 		{key: "log.segment.bytes", setting: "log-segment-bytes"},
 		{key: "log.retention.bytes", setting: "log-retention-bytes"},
-		{key: "log.flush.interval.messages", setting: "log-flush-interval-messages"},
-		{key: "log.flush.interval.ms", setting: "log-flush-interval-ms"},
 		{key: "log.retention.ms", setting: "log-retention-ms"},
 		{"log.retention.minutes", "log-retention-ms", time.Minute},
 		{"log.retention.hours", "log-retention-ms", time.Hour},
@@ -67,13 +67,36 @@ type kafkaVariables struct {
 	overridden []override
 }
 
-// add notes a variable. If a config has two, Bitnami's counts, as in that image.
-func (k *kafkaVariables) add(name, value string) {
+// parseKafkaVariables notes the variables of Kafka's image. If a config has two, the one with the
+// preferred prefix counts.
+func parseKafkaVariables(environ []string, preferBitnami bool) *kafkaVariables {
+	k := &kafkaVariables{unread: map[string]string{}, names: map[string]string{}, settings: source{}}
+	for name, value := range givenVariables(environ) {
+		if strings.HasPrefix(name, kafkaPrefix) {
+			k.add(name, value, preferBitnami)
+		}
+	}
+	return k
+}
+
+// givenVariables iterates over the variables that people have set to a value.
+func givenVariables(environ []string) iter.Seq2[string, string] {
+	return func(yield func(name, value string) bool) {
+		for _, entry := range environ {
+			name, value, _ := strings.Cut(entry, "=")
+			if value = strings.TrimSpace(value); value != "" && !serviceEntry.MatchString(entry) && !yield(name, value) {
+				return
+			}
+		}
+	}
+}
+
+func (k *kafkaVariables) add(name, value string, preferBitnami bool) {
 	rest, isBitnami := strings.CutPrefix(name, bitnamiPrefix)
 	key := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(rest, kafkaPrefix), "_", "."))
 	switch other := k.names[key]; {
 	case other == "":
-	case isBitnami:
+	case isBitnami == preferBitnami:
 		k.overridden = append(k.overridden, override{other, name})
 	default:
 		k.overridden = append(k.overridden, override{name, other})
@@ -88,18 +111,21 @@ func (k *kafkaVariables) variable(key string) string {
 }
 
 // addBrokerVariables reads the variables of Kafka's image about listeners and topics. It notes the names of
-// the other ones, and of RabbitMQ's.
+// the other ones and of RabbitMQ's, and the protections for which any product's variables ask.
 func (s *Sources) addBrokerVariables(environ []string) error {
-	k := kafkaVariables{unread: map[string]string{}, names: map[string]string{}, settings: source{}}
-	for _, entry := range environ {
-		name, value, _ := strings.Cut(entry, "=")
-		switch {
-		case strings.TrimSpace(value) == "" || serviceEntry.MatchString(entry):
-		case strings.HasPrefix(name, kafkaPrefix):
-			k.add(name, strings.TrimSpace(value))
-		case strings.HasPrefix(name, "RABBITMQ_"):
+	for name, value := range givenVariables(environ) {
+		if strings.HasPrefix(name, "RABBITMQ_") {
 			s.ignored = append(s.ignored, name)
 		}
+		if p, ok := otherDemand(name, value); ok {
+			s.demands = append(s.demands, demand{name, p})
+		}
+	}
+	k := parseKafkaVariables(environ, true)
+	// Images differ in which of two variables they prefer, so the weaker one may ask for protection too.
+	s.demands = slices.Concat(s.demands, k.demands(), parseKafkaVariables(environ, false).demands())
+	if s.text("tls-client-auth") == "" {
+		s.demands = append(s.demands, k.bitnamisDefault()...)
 	}
 	if err := k.checkAlone(s.text("peers") != "" || s.text("join") != ""); err != nil {
 		return err
@@ -116,9 +142,6 @@ func (s *Sources) addBrokerVariables(environ []string) error {
 	}
 	k.fitSizes(s)
 	for _, key := range slices.Sorted(maps.Keys(k.unread)) {
-		if asksForLogin(key, k.unread[key]) {
-			s.wantsLogin = k.variable(key)
-		}
 		if own != "" && strings.Contains(key, "listener") {
 			s.overridden = append(s.overridden, override{k.variable(key), own})
 		} else {

@@ -16,7 +16,8 @@ func (k *kafkaVariables) readListeners() error {
 	if k.unread["listeners"] == "" && k.unread["advertised.listeners"] == "" {
 		return nil
 	}
-	controllers := strings.Fields(strings.ToUpper(strings.ReplaceAll(k.take("controller.listener.names"), ",", " ")))
+	controllers := k.controllers()
+	k.take("controller.listener.names")
 	listeners, err := k.clientListeners("listeners", controllers)
 	advertised, advertisedErr := k.clientListeners("advertised.listeners", controllers)
 	if err = cmp.Or(err, advertisedErr); err != nil {
@@ -32,9 +33,9 @@ func (k *kafkaVariables) readListeners() error {
 	k.settings["listeners"] = GivenValue{joinListeners(listeners), place}
 	k.settings["advertised-listeners"] = GivenValue{joinListeners(advertiseAll(listeners, advertised)), advertisedPlace}
 	for key, setting := range map[string]string{
-		"listener.security.protocol.map": "listener-security-protocol-map",
-		"sasl.enabled.mechanisms":        "sasl-mechanisms",
-		"ssl.client.auth":                "tls-client-auth",
+		protocolMapKey:            "listener-security-protocol-map",
+		"sasl.enabled.mechanisms": "sasl-mechanisms",
+		"ssl.client.auth":         "tls-client-auth",
 	} {
 		if value := k.take(key); value != "" {
 			k.settings[setting] = GivenValue{value, k.variable(key)}
@@ -45,25 +46,21 @@ func (k *kafkaVariables) readListeners() error {
 
 // readOptions reads the configs of one listener, such as listener.name.outside.ssl.client.auth.
 func (k *kafkaVariables) readOptions(l *config.Listener) {
-	// A variable has one to three underscores for each punctuation mark of a name.
-	plain := strings.NewReplacer(".", "", "_", "", "-", "").Replace
 	prefix := "listener.name." + strings.ToLower(l.Name)
 	for key := range k.unread {
-		switch plain(key) {
-		case plain(prefix + ".ssl.client.auth"):
+		switch withoutPunctuation(key) {
+		case withoutPunctuation(prefix + ".ssl.client.auth"):
 			l.ClientAuth = k.take(key)
-		case plain(prefix + ".sasl.enabled.mechanisms"):
+		case withoutPunctuation(prefix + ".sasl.enabled.mechanisms"):
 			l.Mechanisms = strings.Split(k.take(key), ",")
 		}
 	}
 }
 
-// asksForLogin reports whether a config of Kafka means that clients prove who they are. The key may have a
-// prefix, as in other images.
-func asksForLogin(key, value string) bool {
-	return strings.HasSuffix(key, "listeners") && strings.Contains(strings.ToUpper(value), "SASL_") ||
-		strings.HasSuffix(key, "sasl.enabled.mechanisms") ||
-		strings.HasSuffix(key, "ssl.client.auth") && strings.EqualFold(value, config.ClientAuthRequired)
+// withoutPunctuation makes keys comparable: a variable has one to three underscores for each punctuation
+// mark of a name.
+func withoutPunctuation(key string) string {
+	return strings.NewReplacer(".", "", "_", "", "-", "").Replace(key)
 }
 
 // clientListeners parses a list of listeners, and leaves out those of Kafka's controller.

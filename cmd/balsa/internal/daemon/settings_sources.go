@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -23,9 +22,7 @@ type Sources struct {
 	ignored    []string // variables that are no settings
 	fromKafka  []string // variables of Kafka's image that are read
 	overridden []override
-	// wantsLogin is the place of a setting or variable that asks for authentication, but does not decide
-	// about the listeners. The node must not open its ports to everybody then.
-	wantsLogin string
+	demands    []demand
 }
 
 // override names a variable of Kafka's image, and the place of the value that counts instead.
@@ -76,13 +73,17 @@ func (s *Sources) firstGiven(names ...string) string {
 	return ""
 }
 
-// requireOwnLogin sets wantsLogin if balsa's own settings ask for authentication. Call it when listeners
+// requireOwnLogin adds a demand if balsa's own settings ask for authentication. Call it when listeners
 // are made from other variables, because these settings no longer choose the protocol then.
 func (s *Sources) requireOwnLogin() {
+	ownLogins := logins().somewhere()
+	ownLogins.remedy = "give a listener the protocol SASL_SSL or SASL_PLAINTEXT"
 	if on, _ := cli.ParseBool(s.text("secure")); on {
-		s.wantsLogin = s.firstGiven("secure")
+		s.demands = append(s.demands, demand{s.firstGiven("secure"), ownLogins})
 	}
-	s.wantsLogin = cmp.Or(s.firstGiven("sasl-mechanisms"), s.wantsLogin)
+	if place := s.firstGiven("sasl-mechanisms"); place != "" {
+		s.demands = append(s.demands, demand{place, ownLogins})
+	}
 }
 
 // UseContainerDefaults makes the node listen on all interfaces, and advertise localhost. That suits
@@ -132,11 +133,8 @@ func (s *Sources) Merge() (config.Config, error) {
 	if len(mistakes) == 0 {
 		mistakes = append(eachOf(result.Validate()), eachOf(cluster.CheckTopicDefaults(result.TopicDefaults))...)
 	}
-	authenticates := func(l config.Listener) bool { return l.Authenticates() }
-	if len(mistakes) == 0 && s.wantsLogin != "" && !slices.ContainsFunc(result.ClientListeners(), authenticates) {
-		return result, cli.Usagef(
-			"give a listener the protocol SASL_SSL or SASL_PLAINTEXT, or remove that variable; see docs/containers.md",
-			"configuration: %s asks for authentication, but no listener has it", s.wantsLogin)
+	if len(mistakes) == 0 {
+		return result, checkDemands(s.demands, &result)
 	}
 	return result, configError(mistakes, settings)
 }

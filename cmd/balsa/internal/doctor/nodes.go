@@ -178,7 +178,7 @@ func (e *examination) judgeHealth() []finding {
 		return []finding{{Check: "health", Status: isUnknown, Text: "clocks, fsync times and descriptors: these brokers do not tell"}}
 	}
 	slices.SortFunc(all, func(a, b node) int { return int(a.id) - int(b.id) })
-	return slices.Concat(judgeClocks(all), judgeSyncs(all), judgeDescriptors(all),
+	return slices.Concat(judgeClocks(all), judgeSyncs(all), judgeUnsynced(all), judgeDescriptors(all),
 		judgeCertificates(all), judgeLimits(all), judgeKeptLogs(all))
 }
 

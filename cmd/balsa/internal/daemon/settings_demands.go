@@ -1,0 +1,125 @@
+package daemon
+
+import (
+	"net"
+	"slices"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/server/config"
+)
+
+// A demand is a protection for which a variable asks, although it does not decide about the ports. The
+// node refuses to start unless the merged configuration has that protection.
+type demand struct {
+	place string // the variable or setting
+	protection
+}
+
+// protection is a property of a configuration.
+type protection struct {
+	name   string
+	remedy string // names balsa's settings
+	isMet  func(*config.Config) bool
+}
+
+// checkDemands returns an error for the first demand that a valid configuration does not meet.
+func checkDemands(demands []demand, c *config.Config) error {
+	for _, d := range demands {
+		if !d.isMet(c) {
+			return cli.Usagef(d.remedy+"; or remove that variable; see docs/containers.md#logins",
+				"configuration: %s asks for %s, which this node would lack", d.place, d.name)
+		}
+	}
+	return nil
+}
+
+// listenerProtection is a property of one listener for Kafka clients.
+type listenerProtection struct {
+	name, remedy string
+	has          func(*config.Listener) bool
+}
+
+func logins() listenerProtection {
+	return listenerProtection{
+		"authentication",
+		"give the listener the protocol SASL_SSL or SASL_PLAINTEXT in BALSA_LISTENERS, or set BALSA_SECURE=true",
+		(*config.Listener).Authenticates,
+	}
+}
+
+func encryption() listenerProtection {
+	return listenerProtection{
+		"encryption", "set BALSA_TLS_CERT and BALSA_TLS_KEY, and give the listener the protocol SSL or SASL_SSL",
+		(*config.Listener).TLS,
+	}
+}
+
+func clientCertificates() listenerProtection {
+	return listenerProtection{
+		"client certificates", "set BALSA_TLS_CLIENT_AUTH=required and BALSA_TLS_CLIENT_CA for a listener with TLS",
+		func(l *config.Listener) bool { return l.TLS() && l.ClientAuth == config.ClientAuthRequired },
+	}
+}
+
+// on requires the protection of at least one listener, and of each that selects returns true for.
+func (p listenerProtection) on(selects func(*config.Listener) bool) protection {
+	return protection{p.name, p.remedy, func(c *config.Config) bool {
+		found := false
+		for _, l := range c.ClientListeners() {
+			if !p.has(&l) && selects(&l) {
+				return false
+			}
+			found = found || p.has(&l)
+		}
+		return found
+	}}
+}
+
+func (p listenerProtection) somewhere() protection {
+	return p.on(func(*config.Listener) bool { return false })
+}
+
+// isLoopback reports whether only the container itself can reach a listener.
+func isLoopback(l *config.Listener) bool {
+	host, _, _ := net.SplitHostPort(l.Address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+func portOf(l *config.Listener) string {
+	_, port, _ := net.SplitHostPort(l.Address)
+	return port
+}
+
+func authorization() protection {
+	return protection{
+		"authorization", "set BALSA_SECURE=true, or BALSA_AUTHORIZE=true and BALSA_SUPER_USERS",
+		func(c *config.Config) bool { return c.Authorize || c.Secure },
+	}
+}
+
+func protectedPeers() protection {
+	return protection{
+		"protected connections between nodes", "set BALSA_SECURE=true, or BALSA_PEER_TLS=required",
+		func(c *config.Config) bool { return !c.HasPeers() || c.PeerTLSMode() == config.PeerTLSRequired },
+	}
+}
+
+// frontEndLogins is met if the ports for AMQP, SQS and HTTP ask for a password.
+func frontEndLogins() protection {
+	anonymous := func(l config.Listener) bool { return !l.Authenticates() }
+	return protection{"authentication", "set BALSA_SECURE=true, and create the user", func(c *config.Config) bool {
+		return c.Authorize || c.Secure || !slices.ContainsFunc(c.ClientListeners(), anonymous)
+	}}
+}
+
+// onFrontEnds requires the protection of the first listener, whose TLS the other ports use.
+func (p listenerProtection) onFrontEnds() protection {
+	return protection{p.name, p.remedy, func(c *config.Config) bool { return p.has(&c.ClientListeners()[0]) }}
+}
+
+// ifServed limits a protection to configurations in which one of some addresses is set.
+func (p protection) ifServed(addresses func(*config.Config) string) protection {
+	isMet := p.isMet
+	p.isMet = func(c *config.Config) bool { return addresses(c) == "" || isMet(c) }
+	return p
+}

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"balsa/internal/timers"
+	"balsa/server/cluster"
+)
+
+// unsyncedTopics returns the sorted names of the topics whose records are acknowledged before an fsync.
+// In Kafka, flush.messages adds fsyncs. So whoever has copied it from there may not know its effect here.
+func (s *Server) unsyncedTopics(image *cluster.Image) (names []string) {
+	byDefault := s.resolver.BrokerValue(image, "log.flush.interval.messages") != "1"
+	for _, t := range image.Topics {
+		if _, own := t.Configs["flush.messages"]; !own && !byDefault || t.Internal() {
+			continue
+		}
+		if c := s.resolver.TopicConfig(image, t); !c.FlushEveryAppend() && !isExclusive(image, t) {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// nameSome joins the first few names, and counts the rest.
+func nameSome(names []string) string {
+	const most = 5
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// unsyncedPause is the least time between two searches for such topics, because each reads all topics.
+const unsyncedPause = time.Second
+
+// warnOfUnsyncedTopics logs each topic that joins unsyncedTopics, until ctx ends.
+func (s *Server) warnOfUnsyncedTopics(ctx context.Context) {
+	const message = "records are acknowledged before an fsync, so a power cut can lose them"
+	if s.config.FlushMessages > 1 {
+		s.logger.Warn(message, "topics", "all without their own flush.messages",
+			"remedy", "remove the setting log-flush-interval-messages")
+	}
+	select {
+	case <-ctx.Done():
+		return
+	case <-s.stage.joined: // earlier images are outdated
+	}
+	var known []string
+	for {
+		image, changed := s.machine.Watch()
+		names := s.unsyncedTopics(image)
+		added := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+			_, found := slices.BinarySearch(known, name)
+			return found
+		})
+		if known = names; len(added) > 0 {
+			s.logger.Warn(message, "topics", nameSome(added), "remedy", "set flush.messages=1")
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+			timers.Sleep(ctx, unsyncedPause)
+		}
+	}
+}
