@@ -214,7 +214,7 @@ func (n *testNode) startHost() {
 		delay := n.c.termDelay
 		host.stable.update = func(f func(*bbolt.Tx) error) error {
 			time.Sleep(delay)
-			return host.stable.db.Update(f)
+			return host.stable.file.DB.Update(f)
 		}
 	}
 	n.host, n.listener = host, nil

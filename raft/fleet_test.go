@@ -113,13 +113,13 @@ func (n *fleetNode) start(id NodeID, l net.Listener) {
 	n.Host = h
 	n.transactions.Store(0)
 	h.elections.first.limit, h.elections.later.limit = f.slots, f.slots
-	h.stable.db.NoSync = true
+	h.stable.file.DB.NoSync = true
 	h.stable.update = func(change func(*bbolt.Tx) error) error {
 		n.transactions.Add(1)
 		for time.Sleep(f.termDelay); n.hangs.Load(); {
 			time.Sleep(time.Second)
 		}
-		return h.stable.db.Update(change)
+		return h.stable.file.DB.Update(change)
 	}
 	for other := range f.nodes {
 		h.Connect(other)

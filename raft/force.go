@@ -91,6 +91,9 @@ func (g *Group) Force(ctx context.Context, seen Standing, term uint64, command [
 	if err := checkTerm(term); err != nil {
 		return err
 	}
+	if s := g.joiner.store; s != nil && s.Rebuilding() != nil && seen.LastIndex == 0 {
+		return fmt.Errorf("node %d has no metadata to recover from: %w", g.host.node, s.Rebuilding())
+	}
 	if now := g.Standing(); now.Leads || now.Incomplete || now.end() != seen.end() || now.Term >= term {
 		return fmt.Errorf("the replica of group %s on node %d has changed meanwhile", g.id, g.host.node)
 	}
@@ -144,23 +147,19 @@ func (g *Group) admitItself() error {
 			return err
 		}
 	}
-	if err := j.stable.unset(joiningKey); err != nil {
-		return err
-	}
-	j.joining.Store(false)
-	return nil
+	return j.end()
 }
 
 // Load gives an empty state machine the snapshot and the entries of the replica up to last, whether they
 // are committed or not. A node without a majority does not learn which ones are.
 func (m *Metadata) Load(machine StateMachine, last log.Index) error {
-	state, next := &metadataState{machine: machine}, uint64(1)
-	snapshots, err := m.snapshots.List()
+	state, next := newMetadataState(machine, nil), uint64(1)
+	snapshots, err := m.store.List()
 	if err != nil {
 		return fmt.Errorf("list metadata snapshots: %w", err)
 	}
 	if len(snapshots) > 0 {
-		meta, content, err := m.snapshots.Open(snapshots[0].ID)
+		meta, content, err := m.store.Open(snapshots[0].ID)
 		if err != nil {
 			return fmt.Errorf("open metadata snapshot: %w", err)
 		}
@@ -171,14 +170,14 @@ func (m *Metadata) Load(machine StateMachine, last log.Index) error {
 	}
 	for ; next <= uint64(last); next++ {
 		var entry hraft.Log
-		if err := m.bolt.GetLog(next, &entry); err != nil {
+		if err := m.store.GetLog(next, &entry); err != nil {
 			return fmt.Errorf("read metadata entry %d: %w", next, err)
 		}
 		if entry.Type == hraft.LogCommand {
 			state.Apply(&entry)
 		}
 	}
-	return nil
+	return state.err()
 }
 
 // Directory describes a node's data directory.

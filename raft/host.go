@@ -25,6 +25,9 @@ type HostConfig struct {
 	Node     NodeID
 	Dir      string       // for terms and votes; must exist
 	Listener net.Listener // for connections from other nodes; nil if there are none
+	// Used says that the node has been a member of a cluster with this directory. An empty term store
+	// or metadata log is then damage, and no reason to found a cluster.
+	Used bool
 	// Dial connects to a node's peer listener. failed counts the failures in a row. A node may have
 	// several addresses, and failed tells Dial when to try the next: a connection that another node
 	// answers counts as a failure, too. An error that wraps syscall.ECONNREFUSED proves that the
@@ -88,6 +91,7 @@ type Host struct {
 	budget       *throttle.Disk // may be nil
 
 	learnsCluster bool // HostConfig.Cluster was given
+	used          bool // HostConfig.Used, or the term store had terms at the start
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -109,18 +113,16 @@ func NewHost(c HostConfig) (*Host, error) {
 	if err := checkLibrary(reflect.TypeFor[hraft.Raft]()); err != nil {
 		return nil, err
 	}
-	stable, err := openStableDB(filepath.Join(c.Dir, StableFile))
+	stable, err := loadStableDB(filepath.Join(c.Dir, StableFile), c.Used, c.Logger)
 	if err != nil {
 		return nil, err
-	}
-	if err := syncNames(c.Dir); err != nil {
-		return nil, errors.Join(err, stable.Close())
 	}
 	h := &Host{
 		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, secure: c.Secure, identify: c.Identify, stable: stable,
 		cluster: c.Cluster, space: c.Space, listener: c.Listener, groups: map[GroupID]*Group{}, awaited: map[GroupID]*awaitedGroup{}, linked: make(chan struct{}), peers: map[NodeID]*peer{},
 		services: map[uint8]Service{}, frames: newFrameBudgets(), large: newLargePositions(), budget: c.Budget,
 	}
+	h.used = c.Used || stable.hasTerms()
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }
 	}
@@ -145,6 +147,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	h.running.Go(func() { timers.Every(h.ctx, time.Second, h.takeOutFailed) })
 	h.running.Go(func() { timers.Every(h.ctx, time.Second, h.saveCheckpoints) })
 	h.running.Go(func() { h.seekLeaders(h.ctx) })
+	h.running.Go(func() { keepScrubbing(h.ctx, stable.scrub) })
 	if h.listener != nil {
 		h.running.Go(h.accept)
 		h.running.Go(func() { h.keepStamps(h.ctx) })

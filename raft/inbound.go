@@ -139,6 +139,9 @@ func (in *inbound) append(ctx context.Context, f frame) {
 		return
 	}
 	group, err := in.host.awaitGroup(ctx, h.group, openGrace)
+	if err == nil {
+		err = group.checkAppend(in.caller.from, req)
+	}
 	if err != nil {
 		in.respond(f, nil, err)
 		return
@@ -286,6 +289,9 @@ func (in *inbound) snapshot(ctx context.Context, f frame) {
 	err := decodeBody(f.body, &r)
 	if err == nil && f.typ == frameLargeSnapshot {
 		err = in.parts.complete(&r)
+	}
+	if err == nil {
+		err = in.host.checkInstall(ctx, in.caller.from, &r)
 	}
 	if err != nil {
 		in.respond(f, nil, err)

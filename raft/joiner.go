@@ -35,6 +35,8 @@ var errJoining = errors.New("this replica is joining the group and has no vote y
 // incarnation, so it cannot be applied to a later one.
 type joiner struct {
 	stable *stableStore // holds the mark; the metadata group's votes are elsewhere
+	// store is that of the metadata group, and nil in other groups.
+	store *metadataStore
 
 	joining atomic.Bool
 
@@ -92,6 +94,21 @@ func (j *joiner) begin() error {
 	}
 	j.incarnation = incarnation
 	j.joining.Store(true)
+	return nil
+}
+
+// end gives the replica its vote, durably. The caller holds j.mu.
+func (j *joiner) end() error {
+	if j.store != nil {
+		mark := func() error { return j.stable.Set(joiningKey, binary.BigEndian.AppendUint64(nil, j.incarnation)) }
+		if err := j.store.persist(mark); err != nil {
+			return err
+		}
+	}
+	if err := j.stable.unset(joiningKey); err != nil {
+		return err
+	}
+	j.joining.Store(false)
 	return nil
 }
 
@@ -170,10 +187,9 @@ func (g *Group) finishJoining() error {
 	if err := storeVote(g.votes, a.term, a.leader); err != nil {
 		return fmt.Errorf("join group %s: %w", g.id, err)
 	}
-	if err := j.stable.unset(joiningKey); err != nil {
+	if err := j.end(); err != nil {
 		return fmt.Errorf("join group %s: %w", g.id, err)
 	}
-	j.joining.Store(false)
 	g.logger.Info("joined the group", "admitted by", a.leader, "epoch", a.term, "index", a.index)
 	return nil
 }

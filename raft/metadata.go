@@ -1,18 +1,18 @@
 package raft
 
 import (
+	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"sync"
 
 	hraft "github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"balsa/log"
-	"balsa/log/batch"
+	"balsa/internal/boltfile"
+	"balsa/log/vfs"
 )
 
 // MetadataGroup is the id of the cluster-metadata group.
@@ -21,15 +21,13 @@ var MetadataGroup = GroupID{}
 // MetadataFile is the name of the metadata group's log in its directory.
 const MetadataFile = "raft.db"
 
-// retainedSnapshots is how many metadata snapshots stay on disk.
-const retainedSnapshots = 2
-
 // Metadata is the replica of the cluster-metadata group.
 type Metadata struct {
 	*Group
-	bolt      *raftboltdb.BoltStore // its log, term and vote
-	snapshots hraft.SnapshotStore
+	store     *metadataStore
+	machine   *metadataState
 	trimmer   *trimmer
+	scrubbing sync.WaitGroup // the goroutine of the scrubs; it ends with the group
 }
 
 // OpenMetadata starts the node's replica of the cluster-metadata group. The group is small, so it
@@ -38,76 +36,111 @@ type Metadata struct {
 // members is the initial membership, the same on every node. The first MetadataVoters of them vote,
 // the others are learners. A node that is given no members and has no data of the group joins it.
 //
+// A replica whose files are damaged joins too, and so does an empty one in a directory that has been in
+// use. Its files stay unchanged until a leader has admitted it, see Metadata.Rebuilding.
+//
 // Call it before Open, because it may find that the data directory was replaced (ErrReplaced).
 func (h *Host) OpenMetadata(dir string, members []NodeID, machine StateMachine) (*Metadata, error) {
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, MetadataFile)})
-	if err != nil {
-		return nil, fmt.Errorf("open metadata log: %w", err)
-	}
-	if err := syncNames(dir); err != nil {
-		return nil, errors.Join(err, bolt.Close())
-	}
 	g := h.newGroup(MetadataGroup, machine)
-	g.fsm = &metadataState{machine: machine, applying: func() { g.trans.committed.wake() }}
+	m := &Metadata{
+		Group: g, store: newMetadataStore(dir, metadataCheck{machine}, g.logger), trimmer: &trimmer{group: g},
+		machine: newMetadataState(machine, func() { g.trans.committed.wake() }),
+	}
+	g.fsm, g.joiner.store = m.machine, m.store
 	stable, err := h.stable.group(MetadataGroup)
 	if err == nil {
 		err = g.joiner.load(stable)
 	}
+	if err == nil {
+		err = m.start(members)
+	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open metadata group: %w", err), bolt.Close())
+		return nil, errors.Join(cmp.Or(m.Err(), err), m.store.file.Close())
 	}
-	m := &Metadata{Group: g, bolt: bolt, trimmer: &trimmer{group: g}}
-	if err := h.startMetadata(m, dir, members); err != nil {
-		return nil, errors.Join(err, bolt.Close())
-	}
+	m.scrubbing.Go(func() { keepScrubbing(g.trans.ctx, m.scrub) })
 	return m, nil
 }
 
-func (h *Host) startMetadata(m *Metadata, dir string, members []NodeID) error {
-	logger := newHclog(m.logger)
-	snaps, err := hraft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, logger)
-	if err != nil {
-		return fmt.Errorf("open metadata snapshots: %w", err)
-	}
-	m.snapshots = snaps
-	conf := h.timing.config(true)
-	conf.LocalID, conf.Logger = hraft.ServerID(h.node.server()), logger
-	exists, err := hraft.HasExistingState(m.bolt, m.bolt, snaps)
-	if err != nil {
-		return fmt.Errorf("read metadata log: %w", err)
-	}
-	switch {
-	case exists || m.Joining():
-	case len(members) == 0:
-		if err := m.joiner.begin(); err != nil {
-			return fmt.Errorf("join metadata group: %w", err)
-		}
-	default:
-		trans := newGroupTransport(h, MetadataGroup, nil, nil, &m.disk)
-		err := hraft.BootstrapCluster(conf, m.bolt, m.bolt, snaps, trans, metadataConfiguration(members))
-		if err != nil {
-			return fmt.Errorf("bootstrap metadata group: %w", err)
-		}
-	}
+func (m *Metadata) start(members []NodeID) error {
+	h := m.host
+	err := m.openStore(members)
 	state := directoryMember
 	if m.Joining() {
 		state = directoryJoining
+	}
+	if errors.Is(err, boltfile.ErrDamaged) {
+		// No mark is stored: with good files the next start is that of a full member.
+		m.store.rebuilding = err
+		m.joiner.joining.Store(true)
+	} else if err != nil {
+		return fmt.Errorf("open the metadata: %w", err)
 	}
 	if err := h.roster.advance(state); err != nil {
 		return err
 	}
 	h.weighEvidence() // peers may have connected already
-	return h.startGroup(m.Group, conf, &metadataLog{m.bolt, m.Group, m.trimmer}, m.bolt, snaps)
+	m.trimmer.bytes.Store(dataBytes(m.store.entries))
+	return h.startGroup(m.Group, h.timing.config(true), &metadataLog{m.store, m.Group, m.trimmer}, m.store, m.store)
 }
+
+// openStore opens the replica's files, or creates them. It returns boltfile.ErrDamaged, and changes nothing, if
+// the replica may have forgotten something.
+func (m *Metadata) openStore(members []NodeID) error {
+	stored, err := readMetadata(m.store.dir, m.store.check)
+	switch {
+	case err != nil:
+		return err
+	case len(stored.entries) > 0 || stored.snapshot != nil || m.Joining():
+		return m.store.open(stored)
+	case m.host.used || m.host.roster.current.Load().state == directoryMember:
+		if stored.empty {
+			return describeFile(m.store.file.Path, boltfile.ErrEmpty)
+		}
+		return describeFile(m.store.dir, boltfile.Damagef("it has neither entries nor a snapshot"))
+	case len(members) == 0:
+		if err := m.joiner.begin(); err != nil {
+			return err
+		}
+		return m.store.open(stored)
+	}
+	// This is hraft.BootstrapCluster in one step, so a crash leaves all of it or nothing.
+	first := hraft.EncodeConfiguration(metadataConfiguration(members))
+	m.store.entries = []*hraft.Log{sealEntry(&hraft.Log{Index: 1, Term: 1, Type: hraft.LogConfiguration, Data: first})}
+	m.store.values[string(currentTerm)] = binary.BigEndian.AppendUint64(nil, 1)
+	return m.store.file.Replace(false)
+}
+
+// scrub verifies the files. A leader that cannot repair them asks another voter to take over.
+func (m *Metadata) scrub() int64 {
+	n := m.store.scrub()
+	if m.store.damage() != nil {
+		m.appendRefused()
+	}
+	return n
+}
+
+// Rebuilding returns the damage that OpenMetadata has found, until the replica is rebuilt. That needs a leader
+// with a majority of the other voters, whose Reconcile admits the replica, or Force on another node.
+func (m *Metadata) Rebuilding() error { return m.store.Rebuilding() }
+
+// Damage returns an error while the metadata's files or the term store are known to be damaged.
+func (m *Metadata) Damage() error { return errors.Join(m.store.damage(), m.host.stable.file.Damage()) }
+
+// Halted returns a channel that is closed when the state machine has met an entry or a snapshot of a later
+// release. It applies nothing more, so the caller should stop the node. Err has the reason.
+func (m *Metadata) Halted() <-chan struct{} { return m.machine.halted }
+
+// Err returns the reason for Halted, or nil.
+func (m *Metadata) Err() error { return m.machine.err() }
 
 // DropMetadata deletes the log and the snapshots in a directory of OpenMetadata, and leaves an empty log.
 //
 //nolint:forbidigo // the libraries keep these files outside log/vfs
 func DropMetadata(dir string) error {
-	if err := os.RemoveAll(filepath.Join(dir, "snapshots")); err != nil { // the name is the library's
+	if err := os.RemoveAll(filepath.Join(dir, snapshotsDir)); err != nil {
 		return err
 	}
-	return errors.Join(os.Truncate(filepath.Join(dir, MetadataFile), 0), syncNames(dir))
+	return errors.Join(os.Truncate(filepath.Join(dir, MetadataFile), 0), vfs.OS{}.SyncDir(dir))
 }
 
 // MetadataVoters is the number of brokers that vote on the metadata. Five can lose two.
@@ -125,52 +158,6 @@ func metadataConfiguration(members []NodeID) hraft.Configuration {
 func (m *Metadata) Close() error {
 	err := m.Group.Close()
 	m.trimmer.running.Wait()
-	return errors.Join(err, m.bolt.Close())
+	m.scrubbing.Wait()
+	return errors.Join(err, m.store.close())
 }
-
-// metadataState is the hraft.FSM of the metadata's StateMachine.
-type metadataState struct {
-	mu      sync.Mutex // the library may call Snapshot during Apply
-	machine StateMachine
-	// applying is called before each entry is applied. It may be nil.
-	applying func()
-}
-
-func (f *metadataState) Apply(l *hraft.Log) any {
-	if f.applying != nil {
-		f.applying()
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.machine.Apply([]Entry{{
-		Index: log.Index(l.Index), Epoch: log.Epoch(l.Term), Kind: batch.KindData, Payload: l.Data,
-	}})
-	return nil
-}
-
-func (f *metadataState) Snapshot() (hraft.FSMSnapshot, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return metadataSnapshot(f.machine.Snapshot()), nil
-}
-
-func (f *metadataState) Restore(r io.ReadCloser) error {
-	b, err := io.ReadAll(r)
-	if err = errors.Join(err, r.Close()); err != nil {
-		return fmt.Errorf("read metadata snapshot: %w", err)
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.machine.Restore(b)
-}
-
-type metadataSnapshot []byte
-
-func (s metadataSnapshot) Persist(sink hraft.SnapshotSink) error {
-	if _, err := sink.Write(s); err != nil {
-		return errors.Join(err, sink.Cancel())
-	}
-	return sink.Close()
-}
-
-func (s metadataSnapshot) Release() {}

@@ -32,8 +32,8 @@ func TestMetadataLogIsBoundedInBytes(t *testing.T) {
 			}
 		}
 		m.trimmer.running.Wait()
-		first, _ := m.bolt.FirstIndex()
-		last, _ := m.bolt.LastIndex()
+		first, _ := m.store.FirstIndex()
+		last, _ := m.store.LastIndex()
 		if last-first+1 != trimKeeps || m.raft.ReloadableConfig() != usual {
 			t.Errorf("the log has the entries %d to %d, and the settings %+v", first, last, m.raft.ReloadableConfig())
 		}

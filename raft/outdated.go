@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"go.etcd.io/bbolt"
-
 	"balsa/internal/wire"
 )
 
@@ -54,15 +52,12 @@ func (d *stableDB) markJoiners(ids []GroupID, outdated bool) error {
 	if outdated {
 		keys = append(keys, outdatedKey)
 	}
-	return d.change(func(b *bbolt.Bucket) error {
+	return d.change(func(tx *stableTx) {
 		for _, id := range ids {
 			for _, key := range keys {
-				if err := b.Put(append(id.appendTo(nil), key...), value); err != nil {
-					return err
-				}
+				tx.put(groupsBucket, append(id.appendTo(nil), key...), value)
 			}
 		}
-		return nil
 	})
 }
 

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"go.etcd.io/bbolt"
-
 	"balsa/internal/wire"
 )
 
@@ -14,31 +12,19 @@ import (
 // operator has declared it lost. The cluster refuses the earlier directory for good.
 var ErrReplaced = errors.New("its data directory was replaced by another")
 
-// The roster and the stamps are in the term store. They have their own bucket, which earlier releases ignore.
-var (
-	rosterBucket = []byte("directory")
-	rosterKey    = []byte("roster")
-)
+var rosterKey = []byte("roster")
 
-// readDirectory decodes a key of rosterBucket. It leaves m unchanged if there is no such key.
+// readDirectory decodes a key of directoryBucket. It leaves m unchanged if there is no such key.
 func (d *stableDB) readDirectory(key []byte, m wire.Message) error {
-	return d.db.View(func(tx *bbolt.Tx) error {
-		if b := tx.Bucket(rosterBucket); b != nil && b.Get(key) != nil {
-			return wire.Decode(b.Get(key), m)
-		}
-		return nil
-	})
+	if value, ok := d.content.Load().get(directoryBucket, key); ok {
+		return wire.Decode(value, m)
+	}
+	return nil
 }
 
-// writeDirectory stores a key of rosterBucket durably.
+// writeDirectory stores a key of directoryBucket durably.
 func (d *stableDB) writeDirectory(key, value []byte) error {
-	return d.change(func(groups *bbolt.Bucket) error {
-		b, err := groups.Tx().CreateBucketIfNotExists(rosterBucket)
-		if err != nil {
-			return err
-		}
-		return b.Put(key, value)
-	})
+	return d.change(func(tx *stableTx) { tx.put(directoryBucket, key, value) })
 }
 
 // rosterStore holds this node's roster. A change is durable before it is visible.

@@ -211,7 +211,7 @@ func TestEntriesWaitUntilTheRosterIsStored(t *testing.T) {
 		store.mu.Lock()
 		store.update = func(f func(*bbolt.Tx) error) error {
 			time.Sleep(3 * quick.Lease)
-			return store.db.Update(f)
+			return store.file.DB.Update(f)
 		}
 		store.mu.Unlock()
 		news := rosterEntry{index: 5, id: 6}

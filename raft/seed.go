@@ -1,13 +1,13 @@
 package raft
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 
 	hraft "github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"golang.org/x/sync/errgroup"
 
 	"balsa/log"
@@ -52,21 +52,17 @@ func SeedTerms(dir string, epochs map[GroupID]log.Epoch) error {
 // state.
 func SeedMetadata(dir string, members []NodeID, index log.Index, state []byte) error {
 	const term = 1
-	snaps, err := hraft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, newHclog(slog.New(slog.DiscardHandler)))
-	if err != nil {
-		return fmt.Errorf("seed metadata: %w", err)
-	}
-	_, addresses := hraft.NewInmemTransport("") // the library encodes the members with a transport
-	sink, err := snaps.Create(hraft.SnapshotVersionMax, uint64(index), term, metadataConfiguration(members), 1, addresses)
+	store := newMetadataStore(dir, metadataCheck{}, slog.New(slog.DiscardHandler))
+	store.values[string(currentTerm)] = binary.BigEndian.AppendUint64(nil, term)
+	snapshot := storedSnapshot{state: state, SnapshotMeta: hraft.SnapshotMeta{
+		Index: uint64(index), Term: term, Configuration: metadataConfiguration(members), ConfigurationIndex: 1,
+	}}
+	_, err := snapshot.write(dir, store.logger)
 	if err == nil {
-		err = metadataSnapshot(state).Persist(sink)
+		err = store.file.Replace(false)
 	}
 	if err != nil {
 		return fmt.Errorf("seed metadata: %w", err)
 	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, MetadataFile)})
-	if err != nil {
-		return fmt.Errorf("seed metadata: %w", err)
-	}
-	return errors.Join(bolt.SetUint64(currentTerm, term), bolt.Close(), syncNames(dir))
+	return store.file.Close()
 }

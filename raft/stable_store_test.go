@@ -85,7 +85,7 @@ func storeTerms(t *testing.T, fails int) (errs []error, transactions int) {
 		if transactions++; transactions == fails {
 			return errors.New("injected")
 		}
-		return db.db.Update(f)
+		return db.file.DB.Update(f)
 	}
 	errs = make([]error, 20)
 	var wg sync.WaitGroup

@@ -20,7 +20,7 @@ func (s *Server) newMonitor() *health.Monitor {
 		Dir:      s.config.DataDir,
 		Required: membership.RequiredFiles(),
 		Full:     s.storage.disk.WasFull,
-		Damaged:  func() bool { return s.manager.HasDamage() },
+		Damaged:  func() bool { return s.manager.HasDamage() || s.metadata.Damage() != nil },
 		Stalled:  s.host.Stalled,
 		Peers:    s.peers,
 		Brokers:  func() []raft.NodeID { return s.leaders.Brokers() },
@@ -48,6 +48,8 @@ func (s *Server) unavailable() string {
 		return s.diskCondition().Problem(int32(s.node)) + ", so it serves no clients"
 	case s.isReady():
 		return ""
+	case s.metadata.Rebuilding() != nil:
+		return "the node's metadata is damaged: " + rebuildRemedy
 	case s.members.Obstacle() != "" && s.needsLogin(): // the caller has not logged in
 		return "the node has lost data, and cannot join by itself: see its log"
 	case s.members.Obstacle() != "":

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"math/big"
@@ -13,6 +14,20 @@ import (
 	"balsa/server/internal/resources"
 )
 
+// rebuildRemedy says how a node gets its metadata back.
+const rebuildRemedy = "it is rebuilt as soon as a majority of the nodes runs with intact metadata. If too few " +
+	"have that, put a good copy of the folder metadata back and restart the node, or start all nodes and run " +
+	"`balsa cluster recover`"
+
+// watchMetadata returns an error when the metadata has an entry of a later release, and nil when ctx ends.
+func (s *Server) watchMetadata(ctx context.Context) error {
+	select {
+	case <-s.metadata.Halted():
+	case <-ctx.Done():
+	}
+	return s.metadata.Err()
+}
+
 // openMetadata opens this node's replica of the metadata, and the controller.
 func (s *Server) openMetadata() error {
 	m, err := s.host.OpenMetadata(filepath.Join(s.config.DataDir, membership.MetadataDir), s.identity.Founders(), s.machine)
@@ -20,6 +35,14 @@ func (s *Server) openMetadata() error {
 		return err
 	}
 	s.metadata = m
+	if damage := m.Rebuilding(); damage != nil {
+		if !s.identity.KnowsOthers() {
+			return fmt.Errorf("%w. This node knows no other node that has the metadata, and has changed nothing. "+
+				"Put a good copy of the folder metadata back, or restore a backup into an empty directory with "+
+				"`balsa restore`", damage)
+		}
+		s.logger.Error("this node's metadata is damaged", "err", damage, "remedy", rebuildRemedy)
+	}
 	broker, err := s.registration()
 	if err != nil {
 		return err

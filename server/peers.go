@@ -16,9 +16,12 @@ import (
 // openHost opens the host of the Raft groups, and prepares this broker to find the others and to be
 // found.
 func (s *Server) openHost() error {
+	used, err := s.identity.Used()
+	if err != nil {
+		return err
+	}
 	var peers net.Listener
 	if s.config.HasPeers() {
-		var err error
 		if peers, err = s.platform.Listen(s.peerListen()); err != nil {
 			return fmt.Errorf("listen for other brokers: %w", err)
 		}
@@ -27,6 +30,7 @@ func (s *Server) openHost() error {
 		Node:     s.node,
 		Dir:      s.config.DataDir,
 		Listener: peers,
+		Used:     used,
 		Dial:     s.identity.Dial,
 		Secure:   s.identity.Dialer.TLS.Accept,
 		Identify: s.identity.Dialer.TLS.Identify,

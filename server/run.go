@@ -87,6 +87,11 @@ func (s *Server) Run(ctx context.Context) error {
 		refusal = s.watchDirectory(background)
 		refuse()
 	})
+	var halted error
+	wg.Go(func() {
+		halted = s.watchMetadata(background)
+		refuse()
+	})
 	err := s.serve(serving, background, asked)
 
 	s.logger.Info("stopping")
@@ -112,7 +117,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.stopMonitoring(grace)
 	stop()
 	wg.Wait()
-	err = errors.Join(err, foreign, s.prepareRejoin(refusal), s.Close())
+	err = errors.Join(err, halted, foreign, s.prepareRejoin(refusal), s.Close())
 	s.logger.Info("stopped")
 	return err
 }

@@ -1,11 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
-	"balsa/internal/invariant"
 	"balsa/raft"
 )
 
@@ -19,6 +20,7 @@ type Machine struct {
 	mu       sync.Mutex
 	outcomes map[uint64]chan<- Outcome // by nonce: the entries that callers of Expect wait for
 	recent   recentEntries
+	err      error // see Err
 }
 
 var _ raft.StateMachine = (*Machine)(nil)
@@ -84,8 +86,8 @@ func (m *Machine) Forget(nonce uint64) {
 	delete(m.outcomes, nonce)
 }
 
-// Apply implements raft.StateMachine. An entry that this release cannot read ends the process:
-// skipping it would let this broker's image differ from the others'.
+// Apply implements raft.StateMachine. An entry that this release cannot read halts the machine, see
+// Err: skipping it would let this broker's image differ from the others'.
 func (m *Machine) Apply(entries []raft.Entry) {
 	img := m.Image()
 	type result struct {
@@ -95,7 +97,12 @@ func (m *Machine) Apply(entries []raft.Entry) {
 	results := make([]result, 0, len(entries))
 	for _, raw := range entries {
 		e, err := DecodeEntry(raw.Payload)
-		invariant.Check(err == nil, "metadata entry %d: %v", raw.Index, err)
+		if err != nil {
+			m.halt(fmt.Errorf("cannot read entry %d of the metadata: %w", raw.Index, err))
+		}
+		if m.Err() != nil {
+			break
+		}
 		applied := e.Base == img.Version
 		if applied {
 			img = img.Apply(uint64(raw.Index), e.Records)
@@ -123,6 +130,28 @@ func (m *Machine) Apply(entries []raft.Entry) {
 	}
 }
 
+func (m *Machine) halt(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.err = cmp.Or(m.err, err)
+}
+
+// Err returns an error once the machine has met an entry or a snapshot that it cannot read. It applies no
+// entry from then on.
+func (m *Machine) Err() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.err
+}
+
+// Verify returns ErrCorrupt if an entry or a snapshot is damaged. One of a later release is not.
+func (m *Machine) Verify(b []byte) error {
+	if _, err := unseal(b); errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	return nil
+}
+
 // Snapshot implements raft.StateMachine.
 func (m *Machine) Snapshot() []byte { return m.Image().Snapshot() }
 
@@ -132,6 +161,7 @@ func (m *Machine) Restore(state []byte) error {
 	if state != nil {
 		var err error
 		if img, err = RestoreImage(state); err != nil {
+			m.halt(err)
 			return err
 		}
 	}

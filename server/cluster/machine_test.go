@@ -59,13 +59,16 @@ func TestForgottenOutcomeIsNotKept(t *testing.T) {
 	}
 }
 
-func TestMachineDiesRatherThanSkip(t *testing.T) {
-	defer func() {
-		if recover() == nil {
-			t.Error("an unreadable entry was skipped")
-		}
-	}()
-	NewMachine().Apply([]raft.Entry{{Index: 1, Payload: []byte("nonsense")}})
+func TestMachineHaltsRatherThanSkip(t *testing.T) {
+	m, later := NewMachine(), seal([]byte{formatVersion + 1})
+	m.Apply([]raft.Entry{{Index: 1, Payload: later}})
+	m.Apply([]raft.Entry{entryAt(2, Entry{Records: []Record{ClusterIDSet{"id"}}})})
+	if m.Err() == nil || m.Image().Version != 0 {
+		t.Error("an unreadable entry was skipped")
+	}
+	if m.Verify(later) != nil || !errors.Is(m.Verify(later[1:]), ErrCorrupt) {
+		t.Error("an entry of a later release is not told from damage")
+	}
 }
 
 // TestMachineKeepsNothingOfThePayload: Raft reuses the payload after Apply, so the image must not

@@ -73,7 +73,8 @@ func (c Condition) Remedy() string {
 	case Slow:
 		return "find out what else uses that disk: `iostat -x 5`"
 	case Damaged:
-		return "the node's log names the partitions; if they are not rebuilt, see docs/cluster.md#damaged-records"
+		return "the node's log names the partitions or files; " +
+			"if they are not rebuilt, see docs/cluster.md#damaged-records"
 	case NoSpace:
 		return "check its quota, its inodes and the storage pool behind it"
 	case Full:

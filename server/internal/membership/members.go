@@ -69,7 +69,9 @@ func New(c Config) *Members {
 		serving:     c.Serving,
 		logger:      n.logger,
 	}
-	if n.settings.Join == "" && !n.Joining() {
+	if c.Metadata.Rebuilding() != nil {
+		m.joins.seeds = n.knownOthers() // the request makes the controller look at the replica
+	} else if n.settings.Join == "" && !n.Joining() {
 		m.joins.timeout = joinTimeout
 	}
 	m.voters = &metadataMembers{

@@ -1,0 +1,168 @@
+package raft
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+	hraft "github.com/hashicorp/raft"
+)
+
+// bbolt has no checksums for its values, so the metadata group adds its own, where earlier releases do not
+// mind them. An entry has one in its Extensions, which those releases store and send on unread. A term or a
+// vote has one at the end of its value. Data without a checksum is checked for what it can be.
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// verifier is a StateMachine of the metadata group whose entries and snapshots have their own checksums.
+type verifier interface {
+	// Verify returns an error if the payload of an entry, or a snapshot, is damaged.
+	Verify(b []byte) error
+	// Err returns an error once the state machine has met intact data that it cannot read. It applies
+	// nothing from then on.
+	Err() error
+}
+
+// metadataCheck verifies the data of the metadata group.
+type metadataCheck struct {
+	machine StateMachine // may be nil
+}
+
+func (c metadataCheck) payload(b []byte) error {
+	if v, ok := c.machine.(verifier); ok {
+		return v.Verify(b)
+	}
+	return nil
+}
+
+// errLaterRelease marks intact data that this release cannot read.
+var errLaterRelease = errors.New("a later release of balsa has written it: start that release")
+
+func entrySum(l *hraft.Log) []byte {
+	header := append(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.Index), l.Term), byte(l.Type))
+	return binary.BigEndian.AppendUint32(nil, crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, l.Data))
+}
+
+// sealEntry returns a copy of an entry with its checksum.
+func sealEntry(l *hraft.Log) *hraft.Log {
+	sealed := *l
+	sealed.Data, sealed.Extensions = bytes.Clone(l.Data), entrySum(l)
+	return &sealed
+}
+
+func isSealed(l *hraft.Log) bool { return len(l.Extensions) == crc32.Size }
+
+// entry returns an error if an entry is damaged. The library or the state machine would panic on most such
+// entries. before is the term of the previous entry, or 0.
+func (c metadataCheck) entry(l *hraft.Log, before uint64) (err error) {
+	switch {
+	case isSealed(l) && !bytes.Equal(l.Extensions, entrySum(l)):
+		err = errors.New("its checksum does not match")
+	case !isSealed(l) && l.Term < max(before, 1):
+		err = fmt.Errorf("it has term %d after term %d", l.Term, before)
+	case l.Type == hraft.LogCommand:
+		err = c.payload(l.Data)
+	case l.Type == hraft.LogConfiguration:
+		err = checkEncodedMembers(l.Data)
+	case (l.Type == hraft.LogNoop || l.Type == hraft.LogBarrier) && len(l.Data) == 0:
+	case isSealed(l):
+		err = errLaterRelease
+	default:
+		err = fmt.Errorf("it has type %d and %d bytes", l.Type, len(l.Data))
+	}
+	if err != nil {
+		return fmt.Errorf("entry %d: %w", l.Index, err)
+	}
+	return nil
+}
+
+// decodeMsgpack decodes what the libraries have encoded.
+func decodeMsgpack(b []byte, into any) error {
+	return codec.NewDecoder(bytes.NewReader(b), &codec.MsgpackHandle{}).Decode(into)
+}
+
+func checkEncodedMembers(b []byte) error {
+	var members hraft.Configuration
+	if decodeMsgpack(b, &members) != nil || !bytes.Equal(b, hraft.EncodeConfiguration(members)) {
+		return errors.New("its list of members is malformed")
+	}
+	return checkMembers(members)
+}
+
+// checkMembers relies on each member having its id twice: the address is the id too.
+func checkMembers(members hraft.Configuration) error {
+	for _, s := range members.Servers {
+		if node := parseNode(string(s.ID)); s != server(node, hraft.Voter) && s != server(node, hraft.Nonvoter) {
+			return fmt.Errorf("its member %.20q is malformed", s.ID)
+		}
+	}
+	if !slices.ContainsFunc(members.Servers, func(s hraft.Server) bool { return s.Suffrage == hraft.Voter }) {
+		return errors.New("it names no voter")
+	}
+	return nil
+}
+
+// sealValue returns a value with the checksum of it and its key at the end. raft-boltdb reads only the first
+// eight bytes of a number.
+func sealValue(key, value []byte) []byte {
+	sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
+	return binary.BigEndian.AppendUint32(bytes.Clone(value), sum)
+}
+
+// unsealValue is the inverse of sealValue.
+func unsealValue(key, sealed []byte) (value []byte, ok bool) {
+	value = sealed[:max(0, len(sealed)-crc32.Size)]
+	return value, bytes.Equal(sealValue(key, value), sealed)
+}
+
+// checkAppend refuses damaged entries of the metadata. A leader of an earlier release sends them unchecked.
+func (g *Group) checkAppend(from NodeID, req *hraft.AppendEntriesRequest) error {
+	if g.id != MetadataGroup {
+		return nil
+	}
+	before := req.PrevLogTerm
+	for _, l := range req.Entries {
+		if l.Term > req.Term {
+			return g.refuseMetadata(from, fmt.Errorf("entry %d has a later term than its leader", l.Index))
+		}
+		if err := (metadataCheck{g.machine}).entry(l, before); err != nil {
+			return g.refuseMetadata(from, err)
+		}
+		before = l.Term
+	}
+	return nil
+}
+
+// checkInstall is checkAppend for a snapshot.
+func (h *Host) checkInstall(ctx context.Context, from NodeID, r *snapshotRequest) error {
+	if r.group != MetadataGroup {
+		return nil
+	}
+	g, err := h.awaitGroup(ctx, r.group, openGrace)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(checkEncodedMembers(r.install.Configuration), metadataCheck{g.machine}.payload(r.snapshot))
+	if r.install.SnapshotVersion != hraft.SnapshotVersionMax || r.install.LastLogTerm > r.install.Term {
+		err = errors.New("its version or term is wrong")
+	}
+	if err != nil {
+		return g.refuseMetadata(from, fmt.Errorf("the snapshot: %w", err))
+	}
+	return nil
+}
+
+func (g *Group) refuseMetadata(from NodeID, err error) error {
+	if errors.Is(err, errLaterRelease) {
+		g.logger.Error("refused metadata from the controller", "peer", from, "err", err)
+		return err
+	}
+	g.logger.Error("refused damaged metadata from the controller; stop that node, so that another takes over",
+		"peer", from, "err", err)
+	return fmt.Errorf("the metadata of node %d is damaged: %w", from, err)
+}

@@ -1,0 +1,195 @@
+package raft
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	hraft "github.com/hashicorp/raft"
+
+	"balsa/internal/wire"
+	"balsa/log/batch"
+)
+
+func (n *testNode) metadataFile() string { return filepath.Join(n.dir, MetadataFile) }
+
+func (c *rosterCluster) commitMetadata(payload string) {
+	c.t.Helper()
+	noError(c.t, c.controller().Propose(batch.KindData, []byte(payload)).Wait(c.t.Context()))
+	time.Sleep(time.Second) // all replicas store it
+}
+
+func flipPayload(good []byte) []byte {
+	return bytes.ReplaceAll(good, []byte("payload"), []byte("paxload"))
+}
+
+func TestDamagedMetadataIsRebuiltAtTheStart(t *testing.T) {
+	for name, damage := range map[string]func([]byte) []byte{
+		"empty":   func([]byte) []byte { return nil },
+		"short":   func(good []byte) []byte { return good[:8192] },
+		"zeroed":  func(good []byte) []byte { return make([]byte, len(good)) },
+		"flipped": flipPayload,
+	} {
+		for _, snapshots := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, snapshots), func(t *testing.T) {
+				withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+					c.commitMetadata("first")
+					for _, m := range c.metadata {
+						if snapshots {
+							noError(t, trim(m.raft))
+						}
+					}
+					c.commitMetadata("payload")
+					n := c.nodes[0]
+					c.down(n)
+					damaged := damage(contentOf(t, n.metadataFile()))
+					overwrite(t, n.metadataFile(), damaged)
+					c.up(n)
+					time.Sleep(time.Minute)
+					m := c.metadata[n]
+					if !m.Joining() || m.Damage() == nil || !bytes.Equal(contentOf(t, n.metadataFile()), damaged) {
+						t.Fatalf("joining %t, damage %v, or the file has changed", m.Joining(), m.Damage())
+					}
+					eventually(t, "the replica votes", func() bool {
+						c.reconcile(c.controller().Group)
+						return !m.Joining() && m.Votes()
+					})
+					noError(t, m.Damage())
+					c.down(n)
+					c.up(n)
+					if c.metadata[n].Joining() || !bytes.Contains(contentOf(t, n.metadataFile()), []byte("payload")) {
+						t.Error("the rebuilt replica is not on the disk")
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestEmptyMetadataOfAMajorityWaitsForItsFiles(t *testing.T) {
+	for _, empty := range []int{2, 3} {
+		t.Run(fmt.Sprint(empty), func(t *testing.T) {
+			withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+				c.commitMetadata("payload")
+				c.down(c.nodes...)
+				good := map[*testNode][]byte{}
+				for _, n := range c.nodes[:empty] {
+					good[n] = contentOf(t, n.metadataFile())
+					overwrite(t, n.metadataFile(), nil)
+				}
+				c.up(c.nodes...)
+				time.Sleep(time.Minute)
+				for n, m := range c.metadata {
+					if m.Leadership().Leader != NoNode {
+						t.Fatalf("node %d has a leader", n.id)
+					}
+				}
+				m := c.metadata[c.nodes[0]]
+				if err := m.Force(t.Context(), m.Standing(), 100, nil); err == nil {
+					t.Fatal("a recovery has begun from an empty replica")
+				}
+				for n, content := range good { // the nodes still run
+					overwrite(t, n.metadataFile(), content)
+				}
+				time.Sleep(time.Minute)
+				c.down(c.nodes...)
+				c.up(c.nodes...)
+				c.commitMetadata("later")
+			})
+		})
+	}
+}
+
+func TestScrubRepairsTheFilesOfALeader(t *testing.T) {
+	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+		c.commitMetadata("payload")
+		leader := c.controller()
+		n := c.nodes[leader.Host()-1]
+		terms := filepath.Join(n.dir, StableFile)
+		overwrite(t, n.metadataFile(), flipPayload(contentOf(t, n.metadataFile())))
+		overwrite(t, terms, nil)
+		var last hraft.Log
+		if err := leader.trans.logs.GetLog(leader.raft.LastIndex(), &last); string(last.Data) != "payload" {
+			t.Errorf("the leader would send %q, %v", last.Data, err)
+		}
+		time.Sleep(scrubPause + time.Second)
+		_, err := readMetadata(n.dir, metadataCheck{})
+		if noError(t, err, leader.Damage()); len(contentOf(t, terms)) == 0 {
+			t.Error("the term store is still empty")
+		}
+	})
+}
+
+func TestLeaderThatCannotRepairItsFileMakesWay(t *testing.T) {
+	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+		c.commitMetadata("payload")
+		leader := c.controller()
+		path := c.nodes[leader.Host()-1].metadataFile()
+		noError(t, os.MkdirAll(filepath.Join(path+".new", "obstacle"), 0o700))
+		overwrite(t, path, flipPayload(contentOf(t, path)))
+		time.Sleep(scrubPause + time.Second)
+		if leader.Damage() == nil || c.controller() == leader {
+			t.Errorf("damage: %v; node %d leads", leader.Damage(), c.controller().Host())
+		}
+		noError(t, os.RemoveAll(path+".new"))
+		time.Sleep(scrubPause + time.Second)
+		noError(t, leader.Damage())
+	})
+}
+
+// picky is a state machine whose payloads are damaged if they say so.
+type picky struct{ recorder }
+
+func (*picky) Err() error { return nil }
+
+func (*picky) Verify(b []byte) error {
+	if string(b) == "damaged" {
+		return errors.New("wrong checksum")
+	}
+	return nil
+}
+
+// The entries without a checksum are those of an earlier release.
+func TestFollowerRefusesDamagedMetadata(t *testing.T) {
+	withRosterCluster(t, 2, func(t *testing.T, c *rosterCluster) {
+		from := c.nodes[c.controller().Host()-1]
+		to := c.nodes[from.id%2]
+		c.down(to)
+		to.startHost()
+		m, err := to.host.OpenMetadata(to.dir, nil, &picky{})
+		noError(t, err)
+		c.metadata[to] = m
+		c.commitMetadata("payload")
+		term, last := m.raft.CurrentTerm(), m.raft.LastIndex()
+		refuses := func(name string, frame frameType, body []byte) {
+			_, err := from.host.peer(to.id).request(t.Context(), classData, frame, body)
+			if err == nil || !strings.Contains(err.Error(), "is damaged") || m.raft.LastIndex() != last {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		members := hraft.EncodeConfiguration(voterConfiguration(c.voters()))
+		renamed := bytes.Replace(members, []byte("2"), []byte("3"), 1)
+		for name, l := range map[string]*hraft.Log{
+			"command":  {Term: term, Data: []byte("damaged")},
+			"members":  {Term: term, Type: hraft.LogConfiguration, Data: members[1:]},
+			"a member": {Term: term, Type: hraft.LogConfiguration, Data: renamed},
+			"type":     {Term: term, Type: 64},
+			"no-op":    {Term: term, Type: hraft.LogNoop, Data: []byte("command")},
+			"term":     {Term: term + 1},
+			"index":    sealEntry(&hraft.Log{Index: last, Term: term}),
+		} {
+			header := wire.Append(nil, &appendHeader{term: term, prevIndex: last, prevTerm: term, count: 1})
+			refuses(name, frameAppend, wire.Append(header, (*metadataEntry)(l)))
+		}
+		install := hraft.InstallSnapshotRequest{
+			SnapshotVersion: 1, Term: term, LastLogIndex: last + 9, LastLogTerm: term, Configuration: members,
+		}
+		request := &snapshotRequest{install: install, snapshot: []byte("damaged")}
+		refuses("snapshot", frameSnapshot, wire.Append(nil, request))
+	})
+}

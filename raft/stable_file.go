@@ -1,0 +1,165 @@
+package raft
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	iradix "github.com/hashicorp/go-immutable-radix"
+	"go.etcd.io/bbolt"
+
+	"balsa/internal/boltfile"
+)
+
+// StableFile is the name of the file of terms and votes in HostConfig.Dir.
+const StableFile = "stable.db"
+
+// stableDB keeps the terms and votes of all groups of a node in one bbolt file. It verifies the file when
+// it opens it, and reads from memory afterwards. Writes of many groups share a transaction, so thousands of
+// simultaneous elections need tens of fsyncs.
+type stableDB struct {
+	content atomic.Pointer[stableContent] // a change is durable before it is visible
+	file    boltfile.File[*bbolt.DB]
+	io      chan struct{} // holds a token while file is used
+	// update commits a transaction. Tests make it slow.
+	update func(func(*bbolt.Tx) error) error
+
+	mu      sync.Mutex   // guards the fields below
+	next    *stableBatch // the changes that wait for the next transaction; nil if there are none
+	writing bool         // commit runs
+}
+
+// openStableDB opens or creates a term store that no Host uses.
+func openStableDB(path string) (*stableDB, error) { return loadStableDB(path, false, nil) }
+
+// loadStableDB opens a term store. It creates it if the file is empty or missing, unless used is set. It
+// does not change a damaged file. logger may be nil.
+func loadStableDB(path string, used bool, logger *slog.Logger) (*stableDB, error) {
+	d := &stableDB{io: make(chan struct{}, 1)}
+	d.file.Path, d.file.Logger = path, cmp.Or(logger, slog.New(slog.DiscardHandler))
+	d.file.OpenDB, d.file.Fill, d.file.Compare = openBolt, d.fill, d.compare
+	d.update = func(f func(*bbolt.Tx) error) error { return commitBolt(d.file.DB, f) }
+
+	var check stableCheck
+	tx, sealed := (&stableContent{tree: iradix.New()}).begin(), false
+	info, err := boltfile.Read(path, func(bucket string, key, value []byte) error {
+		if bucket != checksumBucket {
+			tx.put(bucket, key, value)
+		}
+		return check.visit(bucket, key, value)
+	})
+	if err == nil {
+		sealed, err = check.end(info)
+	}
+	d.content.Store(tx.result())
+	switch {
+	case errors.Is(err, boltfile.ErrEmpty) && !used:
+		err = d.file.Replace(false)
+	case errors.Is(err, boltfile.ErrDamaged):
+		return nil, fmt.Errorf("%s is %w. Without its terms and votes the node could vote twice. Put a good copy "+
+			"of the file back. Or move the data directory away, and start with an empty one and --join; "+
+			"a single node needs `balsa restore` instead", path, err)
+	case err != nil:
+	case info.Flaw != nil:
+		d.file.Logger.Warn("writing a damaged file anew, whose content is complete", "file", path, "err", info.Flaw)
+		err = d.file.Replace(true)
+	case len(tx.changed) == 0 && !sealed: // it may lack groupsBucket
+		err = d.file.Replace(false)
+	default:
+		if err = d.file.Open(); err == nil && !sealed {
+			err = d.write(nil)
+		}
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("open the term store: %w", err), d.Close())
+	}
+	return d, nil
+}
+
+func openBolt(path string, options *bbolt.Options) (*bbolt.DB, error) {
+	options.NoFreelistSync = true
+	return bbolt.Open(path, 0o600, options)
+}
+
+// commitBolt is db.Update. After a panic that would read the whole file on another goroutine, whose own
+// panic nobody can catch.
+func commitBolt(db *bbolt.DB, f func(*bbolt.Tx) error) error {
+	tx, err := db.Begin(true)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }() // it does nothing after a commit
+	if err := f(tx); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+// write makes changes durable, and then visible.
+func (d *stableDB) write(changes []func(*stableTx)) error {
+	d.io <- struct{}{}
+	defer func() { <-d.io }()
+	tx := d.content.Load().begin()
+	for _, change := range changes {
+		change(tx)
+	}
+	next := tx.result()
+	err := d.file.Write(tx.keys(), func() error {
+		return d.update(func(b *bbolt.Tx) error { return next.store(b, tx.changed) })
+	})
+	if err == nil {
+		d.content.Store(next)
+	}
+	return err
+}
+
+func (d *stableDB) fill(db *bbolt.DB) error {
+	content := d.content.Load()
+	var keys [][]byte
+	content.tree.Root().Walk(func(k []byte, _ any) bool {
+		keys = append(keys, k)
+		return false
+	})
+	return commitBolt(db, func(tx *bbolt.Tx) error {
+		if _, err := tx.CreateBucket([]byte(groupsBucket)); err != nil {
+			return err
+		}
+		return content.store(tx, keys)
+	})
+}
+
+func (d *stableDB) compare(read func(boltfile.Visit) (boltfile.Info, error)) error {
+	var check stableCheck
+	info, err := read(check.visit)
+	if err == nil {
+		_, err = check.end(info)
+	}
+	if err == nil && check.sum != d.content.Load().sum {
+		err = boltfile.Damagef("it differs from what this node has written")
+	}
+	return err
+}
+
+// scrub returns the number of bytes that it has read.
+func (d *stableDB) scrub() int64 {
+	d.io <- struct{}{}
+	defer func() { <-d.io }()
+	n, _ := d.file.Scrub() // the file logs the error, and Metadata.Damage reports it
+	return n
+}
+
+// hasTerms reports whether a partition or a coordinator shard has a key.
+func (d *stableDB) hasTerms() bool {
+	ids, _ := d.groups()
+	return slices.ContainsFunc(ids, func(id GroupID) bool { return id != MetadataGroup })
+}
+
+func (d *stableDB) Close() error {
+	d.io <- struct{}{}
+	defer func() { <-d.io }()
+	return d.file.Close()
+}
