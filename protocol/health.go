@@ -15,6 +15,9 @@ type Health struct {
 	Node    int32     `json:"node"`
 	Version string    `json:"version"`
 	Now     time.Time `json:"now"` // by the clock of the broker
+	// ClockAhead is how far that clock is ahead of the other brokers' clocks, or behind if it is negative.
+	// It is 0 unless the broker deletes nothing by age for this reason.
+	ClockAhead time.Duration `json:"clock_ahead_ns,omitempty"`
 
 	// Sync is a time that 99 % of the last fsyncs did not exceed.
 	Sync time.Duration `json:"sync_ns"`

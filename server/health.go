@@ -27,6 +27,7 @@ func (s *Server) health() protocol.Health {
 		MaxOpenFiles:   int(min(resources.DescriptorLimit(), math.MaxInt32)),
 		Connections:    s.frontEnds.kafka.Connections(),
 		MaxConnections: s.connectionLimits().All,
+		ClockAhead:     s.clocks.Ahead(),
 		Unguarded:      s.unguarded(),
 		Archive:        s.archiveHealth(),
 		Queues:         s.queueHealth(),

@@ -7,6 +7,7 @@ import (
 	"math/big"
 	randv2 "math/rand/v2"
 	"path/filepath"
+	"time"
 
 	"balsa/server/cluster"
 	"balsa/server/controller"
@@ -55,6 +56,7 @@ func (s *Server) openMetadata() error {
 	decider := cluster.NewDecider(&s.config, s.host.Alive, random)
 	decider.MaxReplicas = resources.MaxReplicas(resources.Memory()) // assumes that all nodes have as much memory as this one
 	decider.Bounds = s.bounds
+	decider.Now = func() time.Time { return s.clocks.Corrected(time.Now()) }
 	s.controller = controller.New(controller.Options{
 		Broker:  broker,
 		Machine: s.machine,
@@ -65,6 +67,8 @@ func (s *Server) openMetadata() error {
 		Call:    s.peers.CallEncoded,
 		Nonce:   randv2.Uint64,
 		Logger:  s.logger,
+
+		ClockAgreed: s.clockAgreed,
 	})
 	s.peers.HandleEncoded(controller.Service, s.controller.Serve)
 	s.peers.HandleEncoded(controller.FeaturesService, controller.ServeFeatures)

@@ -49,6 +49,7 @@ func (s *Server) open() error {
 		return err
 	}
 	s.stage.opened = s.host.Opening()
+	s.clocks = s.newClocks()
 	if err := s.openReplicas(fs, leaders); err != nil {
 		return err
 	}
@@ -171,6 +172,8 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		Archive:           s.archive.Cache(),
 		Restore:           s.archive.RestoreTopic,
 		Now:               time.Now,
+		ClockAgreed:       s.clockAgreed,
+		CorrectTime:       s.clocks.Corrected,
 		Logger:            s.logger,
 	})
 	if err != nil {
@@ -197,6 +200,7 @@ func (s *Server) openCoordinator(reach remote.Config) (err error) {
 		CreateTopics:  s.control,
 		Keeps:         s.guard.keeps,
 		Bounds:        s.bounds,
+		ClockAgreed:   s.clockAgreed,
 		CommitTimeout: coordinator.DefaultCommitTimeout,
 		Logger:        s.logger,
 	})

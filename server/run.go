@@ -49,6 +49,7 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() { s.manager.Run(background) })
 	wg.Go(func() { s.manager.RunCleaner(background) })
 	wg.Go(func() { s.leaders.Run(background, s.stage.ready) })
+	wg.Go(func() { s.clocks.Run(background) })
 	wg.Go(func() { s.members.Run(background) })
 	wg.Go(func() { s.remote.Queues.Run(background) })
 	wg.Go(func() { s.storage.disk.Run(background) })

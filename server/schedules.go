@@ -35,6 +35,7 @@ func (s *Server) newScheduler() *scheduler.Scheduler {
 		Blocked:     s.guard.scheduleBlocked,
 		ZoneSources: schedule.ZoneSources(),
 		Now:         time.Now,
+		ClockAgreed: s.clockAgreed,
 		Logger:      s.logger,
 	})
 }

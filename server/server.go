@@ -21,6 +21,7 @@ import (
 	"balsa/server/coordinator"
 	"balsa/server/gateway"
 	"balsa/server/internal/archiver"
+	"balsa/server/internal/clocks"
 	"balsa/server/internal/health"
 	"balsa/server/internal/history"
 	"balsa/server/internal/initial"
@@ -62,6 +63,7 @@ type Server struct {
 	controller *controller.Controller
 	leaders    *leadership.View
 	members    *membership.Members
+	clocks     *clocks.Watch
 
 	// Partitions, groups and transactions.
 	manager     *partition.Manager

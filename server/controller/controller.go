@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/throttle"
+	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -58,6 +59,8 @@ type Options struct {
 	// Call is peer.Peers.CallEncoded or raft.Host.Call. On every node, Serve must be registered under
 	// the number Service, and ServeFeatures under FeaturesService.
 	Call func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error)
+	// ClockAgreed allows the removal of expired tokens. It may be nil.
+	ClockAgreed timers.Agreement
 	// Nonce returns random numbers. It must be safe for concurrent use.
 	Nonce   func() uint64
 	Logger  *slog.Logger

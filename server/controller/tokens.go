@@ -17,7 +17,7 @@ func (c *Controller) removeTokens(ctx context.Context) {
 	for timers.Sleep(ctx, tokenInterval) {
 		for more := true; more; {
 			l, _ := c.Machine.WatchLeadership()
-			if l.Leader != c.Broker.ID || !l.Ready {
+			if l.Leader != c.Broker.ID || !l.Ready || !c.ClockAgreed.Holds(c.Decider.Now()) {
 				break
 			}
 			err := c.change(ctx, func(img *cluster.Image) []cluster.Record {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,7 +13,7 @@ import (
 )
 
 // TestTokens: a token belongs to the client that asked another node for it, and it disappears when
-// it has expired.
+// it has expired by an agreed clock.
 func TestTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 2)
@@ -31,12 +32,20 @@ func TestTokens(t *testing.T) {
 		}
 		create(1, time.Minute)
 		create(2, 3*time.Hour)
+		var disputed atomic.Bool
+		for id := range raft.NodeID(2) {
+			f.node(id + 1).ClockAgreed = func(time.Time) bool { return !disputed.Load() }
+		}
 		stop := f.run(t.Context())
 		defer stop()
 		for _, step := range []struct {
-			after time.Duration
-			left  int
-		}{{59 * time.Minute, 2}, {2 * time.Minute, 1}, {3 * time.Hour, 0}} {
+			after    time.Duration
+			left     int
+			disputed bool
+		}{
+			{59 * time.Minute, 2, false}, {2 * time.Minute, 1, false}, {3 * time.Hour, 1, true}, {time.Hour, 0, false},
+		} {
+			disputed.Store(step.disputed)
 			time.Sleep(step.after)
 			synctest.Wait()
 			if got := tokens(); got != step.left {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/bounds"
+	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/group"
@@ -47,6 +48,8 @@ type Config struct {
 	CreateTopics func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	// Keeps is group.Environment.Keeps. It may be nil.
 	Keeps func(group, topic string) bool
+	// ClockAgreed allows offsets, groups, transactions and their ids to expire. It may be nil.
+	ClockAgreed timers.Agreement
 	// Bounds has the limits on what a shard holds. It may be nil.
 	Bounds *bounds.Guard
 	Logger *slog.Logger
@@ -87,6 +90,7 @@ func (c Config) environments() environments {
 			Topics:  func() group.Topics { return topics{c.Image()} },
 			Deleted: func(topic [16]byte) bool { return c.Image().Deleted(topic) },
 
+			ClockAgreed:          c.ClockAgreed,
 			ProducerIDExpiration: expiration,
 			IsQueue:              func(topic string) bool { return c.Resolver != nil && c.Resolver.IsQueue(c.Image(), topic) },
 			GroupConfig: func(group, name string) (string, bool) {
@@ -106,6 +110,7 @@ func (c Config) environments() environments {
 			ProducerID:         c.ProducerIDs.Take,
 			TopicName:          func(id [16]byte) (string, bool) { return topicName(c.Image(), id) },
 			TransactionVersion: func() int8 { return int8(c.Image().Feature(cluster.FeatureTransaction)) },
+			ClockAgreed:        c.ClockAgreed,
 			Bounds:             c.Bounds,
 			Logger:             c.Logger,
 		},

@@ -210,7 +210,7 @@ func (s *sharePartition) deadlineOf(rec *batch.Record, received int64, span *rea
 	if own, ok := ttlOf(rec); ok && (ttl < 0 || own < ttl) {
 		ttl = own
 	}
-	if ttl < 0 {
+	if ttl < 0 || s.ageless {
 		return 0
 	}
 	due := max(received, min(deliverAt(rec, received, span.delay), received+span.longest))

@@ -87,6 +87,13 @@ func (e *Engine) followClock(s *sharePartition, now time.Time) {
 	e.Logger.Info("the clock was set: locks and delays keep their length", "by", step, "group", s.group, "topic", e.Topic, "partition", e.Partition)
 }
 
+// followAgreement suspends or resumes the expiry of records. The caller holds e.mu.
+func (e *Engine) followAgreement(s *sharePartition, now time.Time) {
+	if ageless := !e.ClockAgreed.Holds(now); ageless != s.ageless {
+		s.ageless, s.census = ageless, nil // its deadlines follow the former verdict
+	}
+}
+
 // boundDeadlines shortens the locks, delays and charges that an earlier leader has stored while its
 // clock was far ahead. The caller holds e.mu.
 func (e *Engine) boundDeadlines(s *sharePartition, now time.Time) {

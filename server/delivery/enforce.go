@@ -29,7 +29,7 @@ const (
 func (e *Engine) updateCensus(s *sharePartition) {
 	rules, c := &s.config.Queue, s.census
 	switch {
-	case !rules.Enabled || s.config.Verdict.Dormant:
+	case !rules.Enabled || s.config.Verdict.Dormant || s.ageless && !rules.Limited():
 		s.census = nil
 	case c != nil && c.index == s.index && c.rules == *rules:
 	case rules.TTL >= 0 || rules.Limited() || s.leader.Start() < e.ttls.end():

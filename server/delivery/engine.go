@@ -13,6 +13,7 @@ import (
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/throttle"
+	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -53,6 +54,8 @@ type Config struct {
 	// CaughtUp says whether the node has caught up with the metadata since its start. Until then,
 	// GroupConfig may return old settings. nil: it has.
 	CaughtUp func() bool
+	// ClockAgreed allows records to expire. Until then they are delivered. It may be nil.
+	ClockAgreed timers.Agreement
 	// Bounds has the limit on share groups, and learns of refusals. It may be nil.
 	Bounds *bounds.Guard
 	// Indexes counts the memory of the indexes of all Engines of a node. nil: it has no limit.
@@ -232,6 +235,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 		e.wakeNextFetch(s) // a limit may have been raised
 	}
 	if caughtUp {
+		e.followAgreement(s, now)
 		e.updateCensus(s)
 		e.enforce(s)
 	}

@@ -46,7 +46,8 @@ type sharePartition struct {
 	// inherited has the members with locks of an earlier leader, until they acknowledge or fetch.
 	inherited map[string]bool
 
-	census *census // nil while no record can expire and the queue has no limit of length
+	ageless bool    // the other nodes do not agree with the clock, so no record expires
+	census  *census // nil while no record can expire and the queue has no limit of length
 	// awaitsCensus says that a fetch has got nothing because the census was behind. Only then does its
 	// progress wake a fetch: one that woke itself would spin while proposals are refused.
 	awaitsCensus bool

@@ -13,6 +13,9 @@ const maxRecordsPerWrite = 1000
 func (l *Leader) checkRetention(now time.Time) {
 	l.timers.Schedule(&l.retention, now.Add(l.env.Config.OffsetsRetentionCheckInterval))
 	l.DeleteOrphans(now)
+	if !l.env.ClockAgreed.Holds(now) {
+		return
+	}
 	l.expireProducers(now)
 	for id := range sorted(l.state.groups) {
 		// The write in progress may be a new commit. The next check looks again.

@@ -46,6 +46,8 @@ type Environment struct {
 	// Regexes matches the regular expressions of members. If it is nil, the Leader matches them
 	// itself, however long that takes.
 	Regexes Regexes
+	// ClockAgreed allows offsets, groups and producers to expire. It may be nil.
+	ClockAgreed timers.Agreement
 	// Bounds has the limits on groups, offsets and members, and learns of refusals. It may be nil.
 	Bounds *bounds.Guard
 	// NewID returns a random UUID in its text form.

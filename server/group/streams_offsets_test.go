@@ -68,3 +68,15 @@ func TestStreamsRetention(t *testing.T) {
 	h.expect("offset after its retention", h.fetched("g", 0, false), "-1")
 	h.expect("group", h.streamsState(), "none")
 }
+
+func TestDisputedClockExpiresNoOffset(t *testing.T) {
+	h := newHarness(t)
+	agreed := false
+	h.leader.env.ClockAgreed = func(time.Time) bool { return agreed }
+	h.send("a", newCommit("g", 0, 5))
+	h.advance(h.config.OffsetsRetention + time.Hour)
+	h.expect("offset", h.fetched("g", 0, false), "5")
+	agreed = true
+	h.advance(time.Hour)
+	h.expect("offset with an agreed clock", h.fetched("g", 0, false), "-1")
+}

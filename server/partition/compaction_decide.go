@@ -36,7 +36,8 @@ func (p *Partition) decideCompaction(ctx context.Context, now time.Time, ask cle
 	}
 	p.delivery.ProposeSnapshots(minShareUpdates)
 	state := p.compactionState()
-	if p.plog.CleanedTo() < state.to {
+	// The time of a decision also dates the tombstones, so a wrong one must not be stored.
+	if p.plog.CleanedTo() < state.to || !p.clockAgreed.Holds(now) {
 		return nil
 	}
 	dirty, err := p.plog.Dirty(p.compactionLimit(g), milliseconds(c.MinCompactionLagMs), now)

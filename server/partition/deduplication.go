@@ -301,5 +301,8 @@ func (p *Partition) withoutKept(to log.Offset) log.Offset {
 	if c := p.config.Load(); to <= p.logStartOffset() || !c.DeduplicateIDs || c.DeduplicateUntilDone {
 		return to
 	}
+	if !p.clockAgreed.Holds(p.now()) {
+		return p.logStartOffset()
+	}
 	return min(to, p.keptForIDs())
 }

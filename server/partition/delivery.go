@@ -47,6 +47,7 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 		Bounds:     m.Bounds,
 		Indexes:    m.ledgers.indexes,
 
+		ClockAgreed:  m.ClockAgreed,
 		WorkerErrors: m.ledgers.workerErrors,
 	})
 }

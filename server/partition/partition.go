@@ -12,6 +12,7 @@ import (
 	"balsa/internal/archive/cache"
 	"balsa/internal/archive/catalog"
 	"balsa/internal/throttle"
+	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -40,6 +41,8 @@ type Partition struct {
 	slots      chan struct{}
 
 	currentConfig func() (*cluster.TopicConfig, bool) // see Manager.currentConfig
+	clockAgreed   timers.Agreement
+	correctTime   func(time.Time) time.Time // see ManagerConfig.CorrectTime
 
 	hw       atomic.Int64 // high watermark: the offset after the last committed record
 	lso      atomic.Int64 // first offset of the oldest open transaction, else the high watermark

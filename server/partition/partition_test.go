@@ -33,6 +33,7 @@ type fixture struct {
 	image   *cluster.Image
 	latest  atomic.Pointer[cluster.Image] // ahead of Sync, if it has the topic
 	stale   atomic.Bool
+	ahead   atomic.Int64 // by how much the other nodes find its clock ahead, in nanoseconds
 	mu      sync.Mutex
 	now     time.Time
 	space   atomic.Uint32 // the raft.Space of its disk
@@ -83,7 +84,8 @@ func (f *fixture) start() {
 	f.manager, err = NewManager(ManagerConfig{
 		Node: 1, Dir: "data", FS: f.fs, Syncer: raft.NewSyncer(4), Host: host, Resolver: cluster.NewResolver(&c),
 		Logger: slog.New(slog.DiscardHandler), Now: f.clock, RetentionCheck: time.Minute, Latest: f.latest.Load,
-		Stale: f.stale.Load,
+		Stale: f.stale.Load, ClockAgreed: func(time.Time) bool { return f.ahead.Load() == 0 },
+		CorrectTime: func(now time.Time) time.Time { return now.Add(-time.Duration(f.ahead.Load())) },
 	})
 	if err != nil {
 		f.t.Fatal(err)

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"time"
+
 	"balsa/internal/invariant"
 	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
@@ -24,7 +26,7 @@ func (p *Partition) validate(b batch.Batch, opts produceOptions) (batch.Batch, b
 	if s.Header.IsLogAppendTime() {
 		b.SetMaxTimestamp(s.MaxTimestamp, false) // the client's LogAppendTime bit means nothing: message.timestamp.type decides
 	}
-	now := p.now().UnixMilli()
+	now := p.receivedAt().UnixMilli()
 	if err := newRecordRules(c, now).check(b, &s); err != nil {
 		return nil, batch.Header{}, err
 	}
@@ -54,6 +56,19 @@ func (p *Partition) validate(b batch.Batch, opts produceOptions) (batch.Batch, b
 		b.SetMaxTimestamp(s.MaxTimestamp, false)
 	}
 	return b, b.Header(), nil
+}
+
+// receivedAt returns the time from which the age of a batch counts that arrives now. A clock that is
+// behind is corrected, because a later leader would take the batch for old. One that is ahead is not,
+// because this leader would.
+func (p *Partition) receivedAt() time.Time {
+	now := p.now()
+	if p.correctTime != nil {
+		if corrected := p.correctTime(now); corrected.After(now) {
+			return corrected
+		}
+	}
+	return now
 }
 
 // compress recompresses b as compression.type asks. It is called without a lock, so only the

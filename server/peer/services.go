@@ -61,6 +61,8 @@ const (
 	Lease  = 52 // renews the lease under which a broker's consumers hold records
 
 	FollowerRead = 53 // as ReadIndex, with the caller as one of the majority
+
+	Clock = 60 // tells the time of a broker's system clock
 )
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
@@ -126,6 +128,8 @@ var services = [...]rules{
 	Lease:  {"Lease", 2 * time.Second, small, liveProcess},
 
 	FollowerRead: {"FollowerRead", 3 * time.Second, small, fenced},
+
+	Clock: {"Clock", time.Second, small, liveProcess},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the

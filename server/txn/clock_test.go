@@ -37,3 +37,22 @@ func TestTimeoutAfterTheClockWasSetForward(t *testing.T) {
 		}
 	}
 }
+
+func TestDisputedClockEndsNothingEarly(t *testing.T) {
+	h, _ := begun(t)
+	h.initProducer("idle", noProducer)
+	agreed := false
+	h.leader.env.ClockAgreed = func(time.Time) bool { return agreed }
+	h.state.transactions["tx"].StartTime -= time.Hour.Milliseconds()
+	h.leader.expireByDate(h.now)
+	if h.advance(0); h.status("tx") != "Ongoing" {
+		t.Errorf("the transaction is %s", h.status("tx"))
+	}
+	if h.advance(h.config.IDExpiration + h.config.IDExpirationCheck); h.status("idle") == "none" {
+		t.Error("the id has expired")
+	}
+	agreed = true
+	if h.advance(h.config.IDExpirationCheck); h.status("idle") != "none" {
+		t.Error("the id stays although the clock is agreed")
+	}
+}

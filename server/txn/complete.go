@@ -36,6 +36,9 @@ func (l *Leader) Completed(now time.Time, transactionalID string) {
 // leader at the time, which may differ from the present one.
 func (l *Leader) timeout(t *stored, now time.Time) time.Time {
 	period := time.Duration(t.Timeout) * time.Millisecond
+	if !l.env.ClockAgreed.Holds(now) {
+		return now.Add(period)
+	}
 	return timers.Deadline(now, time.UnixMilli(t.StartTime).Add(period), period)
 }
 
@@ -88,6 +91,10 @@ const maxExpired = 10_000
 // such a producer returns, it gets INVALID_PRODUCER_ID_MAPPING.
 func (l *Leader) expireIDs(now time.Time) {
 	next := now.Add(l.env.Config.IDExpirationCheck)
+	if !l.env.ClockAgreed.Holds(now) {
+		l.timers.Schedule(&l.cleanup, next)
+		return
+	}
 	before := now.Add(-l.env.Config.IDExpiration).UnixMilli()
 	expired := 0
 	for id, t := range l.state.transactions {

@@ -22,6 +22,8 @@ type Environment struct {
 	// TransactionVersion returns the finalized level of the feature transaction.version. It applies
 	// to aborts by the coordinator itself; for a client's request the request's version decides.
 	TransactionVersion func() int8
+	// ClockAgreed allows stored times to end transactions and transactional ids. It may be nil.
+	ClockAgreed timers.Agreement
 	// Bounds has the limit on transactional ids, and learns of refusals. It may be nil.
 	Bounds *bounds.Guard
 	Logger *slog.Logger

@@ -59,11 +59,15 @@ func (all Freezes) OldestPoint(retention time.Duration, limit int64) int64 {
 	return limit
 }
 
-// with returns the running freezes of both lists. If they are too many, it drops those in the middle.
+// with returns the freezes of both lists. If they are too many, it drops those that have ended, and then
+// those in the middle. It keeps ended ones otherwise, because a starting node may have a wrong clock.
 func (all Freezes) with(others ...Freeze) Freezes {
-	all = append(slices.Clone(all), others...).After(time.Now().UnixMilli())
+	all = append(slices.Clone(all), others...)
 	slices.SortStableFunc(all, func(a, b Freeze) int { return cmp.Compare(a.Until, b.Until) })
 	all = slices.CompactFunc(all, func(a, b Freeze) bool { return a.Until == b.Until })
+	if len(all) > maxFreezes {
+		all = all.After(time.Now().UnixMilli())
+	}
 	if excess := len(all) - maxFreezes; excess > 0 {
 		all = slices.Delete(all, 1, 1+excess)
 	}

@@ -82,7 +82,7 @@ func (t *Tier) sweepTopic(ctx context.Context, folder string, grace func() (time
 		return time.Time{}, err
 	}
 	wait, err := grace()
-	if due := t.deletable(since, wait); err != nil || time.Now().Before(due) {
+	if due := t.deletable(since, wait); err != nil || !t.hasCome(due) {
 		return due, err
 	}
 	t.Logger.Info("deleting the segments of a deleted topic in the archive", "folder", folder)

@@ -53,6 +53,13 @@ func (t *Tier) deletable(since int64, grace time.Duration) time.Time {
 	return t.KeepUntil
 }
 
+// hasCome reports whether the time of a deletion has come. It checks the clock again, because that may
+// have been set since the step began.
+func (t *Tier) hasCome(due time.Time) bool {
+	now := time.Now()
+	return !now.Before(due) && t.ClockAgreed.Holds(now)
+}
+
 // isFrozen reports whether a freeze keeps an object that has not been needed since a time, in ms since
 // 1970. An operator may end a freeze at any moment.
 func (t *Tier) isFrozen(since int64) bool { return t.Freezes().Keep(time.UnixMilli(since)) }

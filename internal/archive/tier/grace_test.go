@@ -202,3 +202,23 @@ func TestASegmentBeyondTheLogShowsACopy(t *testing.T) {
 		f.put(f.current().Folder().Path(catalog.Object{Base: f.Leader().Log.NextOffset()}))
 	}
 }
+
+func TestDisputedClockDeletesNoObject(t *testing.T) {
+	f := newFixture(t)
+	f.grow(4)
+	agreed := false
+	f.tier.ClockAgreed = func(time.Time) bool { return agreed }
+	first, orphan := f.path(0), f.current().Folder().Path(catalog.Object{Epoch: f.current().Epoch})
+	f.put(orphan)
+	_, err := f.Partition().DeleteRecords(t.Context(), f.catalog().Segments[1].Base)
+	f.Must(err)
+	f.Must(f.sweep())
+	f.grow(1) // uploads go on
+	if f.checkStore(orphan); f.path(0) != first {
+		t.Error("a segment was released")
+	}
+	agreed = true
+	if f.Must(f.sweep()); f.has(first) {
+		t.Error("the object stays although the clock is agreed")
+	}
+}

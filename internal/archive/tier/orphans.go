@@ -56,7 +56,7 @@ func (t *Tier) sweepOrphans(
 		case err != nil:
 		case since == 0:
 			next, err = earlier(next, due), putMarker(ctx, t.Store, folder+name+orphanInfix, t.Timeline)
-		case time.Now().Before(due):
+		case !t.hasCome(due):
 			next = earlier(next, due)
 		case t.isFrozen(since):
 			p.frozen = min(cmp.Or(p.frozen, since), since)

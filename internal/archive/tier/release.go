@@ -60,7 +60,7 @@ func (t *Tier) deleteReleased(p *term, v *replica.View) *step {
 			return err
 		}
 		due := func(r catalog.Released) time.Time { return t.deletable(r.Time, max(keep, v.DeleteDelay)) }
-		isDue := func(r catalog.Released) bool { return !time.Now().Before(due(r)) && !t.isFrozen(r.Time) }
+		isDue := func(r catalog.Released) bool { return t.hasCome(due(r)) && !t.isFrozen(r.Time) }
 		n := 0
 		for ; n < min(len(released), maxDeleted) && isDue(released[n]); n++ {
 			if err := t.Store.Delete(ctx, p.Folder().Path(released[n].Object)); err != nil {

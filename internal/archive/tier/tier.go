@@ -49,6 +49,8 @@ type Config struct {
 	KeepUntil time.Time
 	// Freezes returns the running freezes, which delay deletions too.
 	Freezes func() lease.Freezes
+	// ClockAgreed allows deletions after a time, and the dates from which such times count. It may be nil.
+	ClockAgreed timers.Agreement
 	// Idle reports whether all nodes are idle. They then look for lost segments less often.
 	Idle func() bool
 	// Suspect tells the backup that its snapshots up to a time may refer to a lost segment. The time
@@ -179,6 +181,9 @@ func (t *Tier) poll(p *term) (due bool) {
 	if v.Tiered && v.LocalAge >= 0 {
 		p.idleUntil = earlier(p.idleUntil, now.Add(v.LocalAge/4))
 	}
+	if !t.ClockAgreed.Holds(now) {
+		p.idleUntil = earlier(p.idleUntil, now.Add(longestPause))
+	}
 	if p.sweepAt.After(now) {
 		p.idleUntil = earlier(p.idleUntil, p.sweepAt)
 	}
@@ -197,8 +202,10 @@ type step struct {
 // next returns the step that is due, or nil. Steps that free space come first.
 func (t *Tier) next(p *term) *step {
 	v := p.View()
-	steps := [...]func(*term, *replica.View) *step{
-		t.release, t.unmark, t.evict, t.deleteReleased, t.sweep, t.upload,
+	type finder = func(*term, *replica.View) *step
+	steps := []finder{t.release, t.unmark, t.evict, t.deleteReleased, t.sweep, t.upload}
+	if !t.ClockAgreed.Holds(time.Now()) {
+		steps, v.LocalAge = []finder{t.unmark, t.evict, t.upload}, -1
 	}
 	for _, due := range steps {
 		if s := due(p, &v); s != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/nodestate"
 	"balsa/internal/rules/queueing"
 	"balsa/protocol"
 )
@@ -69,6 +70,11 @@ func (c *Cluster) probe(ctx context.Context, h *Health) {
 	h.checkLeaders(views)
 	h.CountHidden(reports)
 	h.setArchive(reports)
+	for _, r := range reports {
+		if r != nil && r.ClockAhead != 0 {
+			h.Problems = append(h.Problems, nodestate.ClockProblem(r.Node, r.ClockAhead)+": "+nodestate.ClockRemedy)
+		}
+	}
 }
 
 // ledPartition is a partition for which the metadata names a leader.

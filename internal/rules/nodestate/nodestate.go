@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/human"
 	"balsa/internal/tagged"
 )
 
@@ -85,6 +86,19 @@ func (c Condition) Remedy() string {
 	default:
 		return "see `dmesg` there, and repair or replace the disk; the node returns when the disk works"
 	}
+}
+
+// ClockRemedy says how to end a ClockProblem.
+const ClockRemedy = "set the clocks with `timedatectl set-ntp true`"
+
+// ClockProblem returns the sentence that reports a clock which is ahead, or behind if ahead is negative.
+func ClockProblem(node int32, ahead time.Duration) string {
+	where := "ahead of"
+	if ahead < 0 {
+		where = "behind"
+	}
+	return fmt.Sprintf("the clock of node %d is %s %s other nodes', so it deletes nothing by age and runs no schedule",
+		node, human.Roughly(ahead.Abs().Round(time.Second)), where)
 }
 
 // State is one broker's view of a node. The zero value is a node without a known problem.

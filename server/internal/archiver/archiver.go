@@ -44,6 +44,8 @@ type Config struct {
 	Resolver *cluster.Resolver
 	Leaders  func() []replica.Leader // is not called before Run or Status
 	Logger   *slog.Logger
+	// ClockAgreed allows deletions from the archive, and the markers that date them. It may be nil.
+	ClockAgreed timers.Agreement
 	// Joining says that the data directory is new, and its node joins a cluster.
 	Joining bool
 	Notice  string // about the archive's place, for Status; may be empty

@@ -36,6 +36,9 @@ type cleaner struct {
 func (a *Archiver) clean(ctx context.Context, w *workers) {
 	c := cleaner{Archiver: a, workers: w}
 	timers.Every(ctx, cleanCheck, func() {
+		if !a.ClockAgreed.Holds(time.Now()) {
+			return
+		}
 		c.markTopics(ctx)
 		image, now := a.ledMetadata(ctx, w.Cluster, false), time.Now()
 		if image == nil {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -29,8 +30,9 @@ var queueID = cluster.TopicID{7}
 // world is three nodes with the replicas of one partition, for a synctest bubble. Raft runs on the
 // bubble's time. The nodes' clock is set by the test, so that a day costs no heartbeats.
 type world struct {
-	t     *testing.T
-	nodes []*node
+	t        *testing.T
+	nodes    []*node
+	disputed atomic.Bool // no node may trust its clock
 
 	mu      sync.Mutex // guards the fields below, and the marked fields of each node
 	now     time.Time
@@ -156,7 +158,8 @@ func (w *world) start(n *node) {
 	running.Go(func() { manager.Run(ctx) })
 	n.scheduler = New(Config{
 		Node: n.id, Watch: w.watch, Resolver: resolver, Blocked: w.isBlocked, Now: w.clock, Logger: logger,
-		Replica: func(cluster.TopicPartition) Replica { return p },
+		Replica:     func(cluster.TopicPartition) Replica { return p },
+		ClockAgreed: func(time.Time) bool { return !w.disputed.Load() },
 	})
 	running.Go(func() { n.scheduler.Run(ctx) })
 	n.stop = func() {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"balsa/internal/rules/schedule"
+	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
 )
@@ -34,6 +35,8 @@ type Config struct {
 	// ZoneSources are those of schedule.ZoneSources.
 	ZoneSources []string
 	Now         func() time.Time
+	// ClockAgreed allows ticks. A tick from the future would block its schedule. It may be nil.
+	ClockAgreed timers.Agreement
 	Logger      *slog.Logger
 }
 

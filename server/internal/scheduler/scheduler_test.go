@@ -256,3 +256,22 @@ func TestOverlappingTicksAreSkippedForGood(t *testing.T) {
 		want("after a restart", 61)
 	})
 }
+
+func TestDisputedClockSendsNoTick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Date(2027, 1, 1, 0, 0, 30, 0, time.UTC)
+		w := newWorld(t, start, map[string]schedule.Definition{"s": {Cron: "* * * * *"}})
+		w.disputed.Store(true)
+		w.setClock(start.AddDate(0, 1, 0))
+		time.Sleep(2 * longestSleep)
+		if got := w.work(); len(got) > 0 {
+			t.Errorf("with a disputed clock: %v", got)
+		}
+		w.setClock(start.Add(time.Minute))
+		w.disputed.Store(false)
+		time.Sleep(2 * longestSleep)
+		if got := w.work(); !slices.Equal(got, []string{schedule.TickID("s", start.Add(30*time.Second))}) {
+			t.Errorf("with the right time: %v", got)
+		}
+	})
+}

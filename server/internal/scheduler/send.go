@@ -119,7 +119,7 @@ func (s *Scheduler) propose(replica Replica, e *entry) proposal {
 		e.next.Store(next.Unix())
 	}
 	tick, due := calendar.Due(done, now)
-	if !due || !sends {
+	if !due || !sends || !s.config.ClockAgreed.Holds(now) {
 		return proposal{}
 	}
 	p := proposal{entry: e, tick: tick}

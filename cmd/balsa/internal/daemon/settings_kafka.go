@@ -84,7 +84,8 @@ func givenVariables(environ []string) iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {
 		for _, entry := range environ {
 			name, value, _ := strings.Cut(entry, "=")
-			if value = strings.TrimSpace(value); value != "" && !serviceEntry.MatchString(entry) && !yield(name, value) {
+			value = strings.TrimSpace(value)
+			if value != "" && !serviceEntry.MatchString(entry) && !yield(name, value) {
 				return
 			}
 		}

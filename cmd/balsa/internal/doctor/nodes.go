@@ -207,6 +207,11 @@ func judgeClocks(all []node) []finding {
 		found = []finding{faultf("here: "+remedy, "the clock of this machine differs from those of all nodes, by %s from node %d",
 			human.Roughly(all[0].ahead.Abs().Round(time.Second)), all[0].id)}
 	}
+	for _, n := range all {
+		if n.ClockAhead != 0 {
+			found = append(found, faultf(nodestate.ClockRemedy, "%s", nodestate.ClockProblem(n.id, n.ClockAhead)))
+		}
+	}
 	return conclude("clocks", "all within a second of this machine's", found)
 }
 

@@ -1,0 +1,43 @@
+package partition
+
+import (
+	"testing"
+	"time"
+)
+
+func TestDisputedClockDeletesNothingByAge(t *testing.T) {
+	eachDeleter(t, func(f *fixture, deletes func() bool) {
+		c := f.partition().config.Load()
+		byAge := c.CleanupDelete || c.CleanupCompact
+		f.ahead.Store(int64(time.Hour))
+		if deleted := deletes(); deleted == byAge {
+			f.t.Fatalf("with a disputed clock, records were deleted: %t", deleted)
+		}
+		f.ahead.Store(0)
+		if !deletes() {
+			f.t.Error("no records were deleted with an agreed clock")
+		}
+	})
+}
+
+func TestDisputedClockStillLimitsBytes(t *testing.T) {
+	f := newFixture(t, compacted("cleanup.policy", "delete", "retention.bytes", "1"))
+	f.ahead.Store(int64(time.Hour))
+	f.fillSegment()
+	f.fillSegment()
+	if f.retain(); !f.hasDeleted() {
+		t.Error("no records were deleted")
+	}
+}
+
+func TestWrongClockMakesNoRecordOld(t *testing.T) {
+	f := newFixture(t, map[string]string{"cleanup.policy": "ack"})
+	for ahead, want := range map[time.Duration]time.Duration{-time.Hour: time.Hour, time.Hour: 0} {
+		f.ahead.Store(int64(ahead))
+		_, _, offset := f.partition().Offsets()
+		f.put("key", "value")
+		if at, _ := f.partition().StoredAt(offset); at.Sub(f.clock()) != want {
+			t.Errorf("a clock that is %v ahead dates a batch %v later, want %v", ahead, at.Sub(f.clock()), want)
+		}
+	}
+}
