@@ -123,7 +123,7 @@ func (l *Leader) DeleteOrphans(_ time.Time) {
 func (g *stored) orphans(id string, topics Topics, deleted func([16]byte) bool) (records []record) {
 	orphan := func(topic string, o Offset) bool {
 		topicID, _, exists := topics.ByName(topic)
-		return exists && o.TopicID != topicID || !exists && deleted(o.TopicID)
+		return (!exists || o.TopicID != topicID) && deleted(o.TopicID)
 	}
 	for topic, partitions := range sorted(g.offsets) {
 		for partition, o := range sorted(partitions) {

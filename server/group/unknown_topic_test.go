@@ -16,3 +16,18 @@ func TestOffsetsOutlastMetadataThatLacksTheirTopic(t *testing.T) {
 		}
 	}
 }
+
+// In such a copy the name may belong to an earlier topic, or a client may have created it again.
+func TestOffsetsOutlastAnotherTopicOfTheirName(t *testing.T) {
+	h := newHarness(t)
+	h.commit("g", 0, 7)
+	h.topics.remove("t")
+	h.topics.create("t", 3)
+	h.leader.env.Deleted = func([16]byte) bool { return false }
+	h.leader.DeleteOrphans(h.now)
+	h.drain()
+	if s := h.leader.state.groups["g"]; s == nil || len(s.offsets) == 0 {
+		t.Errorf("without a recorded deletion, the group is %+v", s)
+	}
+	h.expect("the offset in the other topic", h.fetched("g", 0, false), "-1")
+}
