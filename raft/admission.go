@@ -12,9 +12,10 @@ import (
 
 var errDirectoryJoins = errors.New("the metadata group has not admitted its data directory yet")
 
-// DeclineAdmission keeps the metadata group from admitting this node's directory, or allows it again. A leader
-// otherwise admits any joiner that it finds, which shuts the node's previous directory out.
-func (h *Host) DeclineAdmission(declines bool) { h.uninvited.Store(declines) }
+// DeclineAdmission does nothing.
+//
+// Deprecated: a directory joins only because its operator has said so. Open it as a joiner only then.
+func (h *Host) DeclineAdmission(bool) {}
 
 // admitLearner tells a joining replica up to which entry it must catch up to become a full member.
 //

@@ -50,8 +50,15 @@ func TestGoldenBodies(t *testing.T) {
 		{&nodeStatus{draining: true, space: SpaceCritical}, "07"},
 		{&nodeStatus{draining: true, withdrawn: true}, "81"},
 		{
-			&stamps{stamp{1, 2, 3, 4}, map[clusterNode]stamp{{"c", 3}: {5, 6, 7, 8}}},
+			&stamps{stamp{1, 2, 3, 4, pastRuns{}}, map[clusterNode]stamp{{"c", 3}: {5, 6, 7, 8, pastRuns{}}}},
 			"01 0000000000000001 0000000000000002 03 04 01 0163 00000003 0000000000000005 0000000000000006 07 08",
+		},
+		{
+			&rosterFrame{&roster{7, directoryMember, rosterEntries{}}, stamps{
+				stamp{1, 2, 3, 4, pastRuns{{9, 1}}}, map[clusterNode]stamp{},
+			}, true},
+			"02 0000000000000007 02 00  01 0000000000000001 0000000000000002 03 04 00" +
+				"01 0000000000000002 0901 0000 0000 0000 0000 0000 0000 0000  01",
 		},
 		{&report{admitted, 2, true}, "05 0000000000000002 01"},
 		{&memberRequest{memberRebuild, id, 1, 0, 0}, "01 02" + goldenGroup + "0000000000000001"},

@@ -187,12 +187,19 @@ type Directory struct {
 	// Listed says that the roster names this directory, so the node's earlier ones are refused.
 	Listed bool   `json:"listed,omitempty"`
 	Term   uint64 `json:"term,omitempty"` // the latest one in the roster
+	// Refused says that Host.Refusal is not nil. Forked adds that the directory's metadata may have entries
+	// that the cluster's never had. Without it, that log is only shorter.
+	Refused bool `json:"refused,omitempty"`
+	Forked  bool `json:"forked,omitempty"`
 }
 
 // Directory returns that of this node.
 func (h *Host) Directory() Directory {
 	r := h.roster.current.Load()
 	d := Directory{ID: uint64(r.id), Joining: r.state != directoryMember}
+	if refusal := h.objections.verdict.Load(); refusal != nil {
+		d.Refused, d.Forked = true, refusal.forked
+	}
 	for _, e := range r.joined {
 		d.Listed, d.Term = d.Listed || e.id == r.id, max(d.Term, e.term)
 	}
@@ -202,7 +209,7 @@ func (h *Host) Directory() Directory {
 // noDirectory is the id in the roster for a node that is lost. Real ids are odd.
 const noDirectory = 2
 
-// ShutOut refuses all directories of some nodes for good, except the one with the given ID, which may be 0.
+// ShutOut refuses all directories of some nodes, except the one with the given ID, which may be 0.
 // The metadata group can admit new ones after the entry with term and index.
 func (h *Host) ShutOut(cluster string, except map[NodeID]uint64, term uint64, index log.Index) error {
 	entries := rosterEntries{}

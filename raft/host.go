@@ -72,13 +72,13 @@ type Host struct {
 	lowPeers     atomic.Int32 // number of peers that reported less than SpaceAmple
 	incarnation  uint64
 	draining     atomic.Bool
-	withdrawn    atomic.Bool
+	withdrawn    atomic.Bool  // by Withdraw, or because of a Refusal
 	declines     atomic.Bool  // see DeclineLeaderships
-	uninvited    atomic.Bool  // see DeclineAdmission
 	cutTime      atomic.Int64 // see PlanCut, in ns since 1970; 0: none
 	stable       *stableDB
 	roster       *rosterStore
 	stamps       stampStore
+	objections   objections
 	notices      notices
 	pool         buffers
 	answers      sync.Pool // empty channels for answers of the library
@@ -130,9 +130,10 @@ func NewHost(c HostConfig) (*Host, error) {
 		h.cluster = func() string { return "" }
 	}
 	self := func() clusterNode { return clusterNode{h.cluster(), h.node} }
-	if h.roster, err = openRosterStore(self, stable); err != nil {
+	if h.roster, err = openRosterStore(self, stable, h.weighObjections); err != nil {
 		return nil, errors.Join(err, stable.Close())
 	}
+	h.openObjections()
 	if h.incarnation, err = newIncarnation(); err != nil {
 		return nil, errors.Join(err, stable.Close())
 	}

@@ -131,9 +131,6 @@ func (h *Host) reportOn(g *Group, repairer Repairer, id GroupID) (report, error)
 		}
 		return report{condition: absent}, nil
 	}
-	if id == MetadataGroup && h.uninvited.Load() && !h.Directory().Listed {
-		return report{condition: absent}, nil
-	}
 	if err := g.finishJoining(); err != nil {
 		return report{}, err
 	}

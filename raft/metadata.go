@@ -39,7 +39,7 @@ type Metadata struct {
 // A replica whose files are damaged joins too, and so does an empty one in a directory that has been in
 // use. Its files stay unchanged until a leader has admitted it, see Metadata.Rebuilding.
 //
-// Call it before Open, because it may find that the data directory was replaced (ErrReplaced).
+// Call it before Open, because it decides whether the data directory is a member of the cluster.
 func (h *Host) OpenMetadata(dir string, members []NodeID, machine StateMachine) (*Metadata, error) {
 	g := h.newGroup(MetadataGroup, machine)
 	m := &Metadata{
@@ -78,7 +78,6 @@ func (m *Metadata) start(members []NodeID) error {
 	if err := h.roster.advance(state); err != nil {
 		return err
 	}
-	h.weighEvidence() // peers may have connected already
 	m.trimmer.bytes.Store(dataBytes(m.store.entries))
 	return h.startGroup(m.Group, h.timing.config(true), &metadataLog{m.store, m.Group, m.trimmer}, m.store, m.store)
 }

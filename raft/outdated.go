@@ -16,8 +16,10 @@ var ErrOutdated = fmt.Errorf("%w in part: it is an older copy, or has lost files
 // outdatedKey marks such a replica in the term store. It comes with the mark of a joiner.
 var outdatedKey = []byte("Outdated")
 
-// Rejoin turns a data directory that has forgotten writes into a new one, which joins its cluster. logs
+// Rejoin turns a data directory that its cluster refuses into a new one, which joins the cluster. logs
 // names the groups of which it has a log. No Host may use the directory. The call can be repeated.
+//
+// The directory forgets all that it knew of other directories, because that may be of another history.
 func Rejoin(dir string, logs []GroupID) (err error) {
 	stable, err := openStableDB(filepath.Join(dir, StableFile))
 	if err != nil {
@@ -34,12 +36,9 @@ func Rejoin(dir string, logs []GroupID) (err error) {
 	if err != nil {
 		return err
 	}
-	var r roster
-	if err := stable.readDirectory(rosterKey, &r); err != nil {
-		return err
-	}
-	r.id, r.state = directoryID(id), directoryJoining
-	return stable.writeDirectory(rosterKey, wire.Append(nil, &r))
+	values := (&stamps{}).encoded()
+	values[rosterKey] = wire.Append(nil, &roster{id: directoryID(id), state: directoryJoining})
+	return stable.writeDirectory(values)
 }
 
 // markJoiners makes replicas joiners from their next opening on. They keep their terms.

@@ -28,6 +28,7 @@ type peer struct {
 
 	incarnation atomic.Uint64 // of the last session; 0: there was none
 	refuses     atomic.Bool   // its host has refused the last connection
+	refused     moment        // when its data directory was last found to be refused
 	duplicates  duplicates
 
 	beats heartbeats
@@ -52,7 +53,7 @@ type session struct {
 // request sends a request over the connection of a class, after any change of this node's roster.
 func (s *session) request(ctx context.Context, class int, typ frameType, body []byte, records *log.Slice,
 ) ([]byte, error) {
-	if err := s.host.checkMemory(); err != nil {
+	if err := s.host.Refusal(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	if err := s.shareRoster(ctx); err != nil {

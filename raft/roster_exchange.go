@@ -17,19 +17,28 @@ import (
 type rosterFrame struct {
 	*roster
 	stamps stamps
+	// refused says that another peer refuses the sender, see Host.Refusal.
+	refused bool
 }
 
 const maxRosterFrame = maxRosterLen + maxStampsLen
 
 // Fields implements wire.Message.
 func (r *rosterFrame) Fields(f *wire.Fields) {
+	if f.Reading() {
+		r.roster = &roster{}
+	}
 	if r.roster.Fields(f); !f.Reading() || f.More() {
 		r.stamps.Fields(f)
+	}
+	if !f.Reading() || f.More() { // release 0.5 ignores the rest
+		pasts{&r.stamps}.Fields(f)
+		f.Bool(&r.refused)
 	}
 }
 
 func decodeRoster(body []byte) (rosterFrame, error) {
-	r := rosterFrame{roster: &roster{}}
+	var r rosterFrame
 	if len(body) > maxRosterFrame {
 		return r, fmt.Errorf("%w: roster of %d bytes", errFrame, len(body))
 	}
@@ -60,17 +69,16 @@ func (h *Host) acceptDirectory(peer hello, theirs *roster) (greeting, error) {
 	return g, cmp.Or(h.Refusal(), own.check(n, theirs))
 }
 
-// checkDirectories returns an error if either end's directory was replaced after a greeting.
+// checkDirectories returns an error if either end's directory has been refused since a greeting.
 func (h *Host) checkDirectories(g *greeting) error {
-	e := h.roster.current.Load().joined[h.nodeOf(&g.hello)]
-	if g.incarnation != anonymous && e != g.entry && e.id != g.directory {
+	if g.incarnation == anonymous {
+		return nil // an operator's command, or a node that asks to join
+	}
+	if e := h.roster.current.Load().joined[h.nodeOf(&g.hello)]; e != g.entry && e.id != g.directory {
 		return fmt.Errorf("node %d: %w", g.from, ErrReplaced)
 	}
 	return h.Refusal()
 }
-
-// Refusal returns the reason why this node's directory is refused, or nil. It wraps ErrReplaced or ErrForgot.
-func (h *Host) Refusal() error { return cmp.Or(h.roster.checkSelf(), h.checkMemory()) }
 
 // receiveRoster merges the roster in a frame into this node's, and returns it.
 func (h *Host) receiveRoster(peer *hello, body []byte) (*roster, error) {
@@ -81,19 +89,33 @@ func (h *Host) receiveRoster(peer *hello, body []byte) (*roster, error) {
 	return theirs.roster, h.mergeFrame(peer, theirs)
 }
 
+// mergeFrame learns the roster and the stamps of a peer. It learns nothing, and returns the reason, if the
+// directory of either node is refused. So a node never stores facts from a history that is not its own.
 func (h *Host) mergeFrame(peer *hello, theirs rosterFrame) error {
 	n := h.nodeOf(peer)
+	said, err := h.examine(n, theirs)
+	if err == nil {
+		said.process = peer.incarnation
+		h.hear(n.node, said, theirs.stamps.own.id != 0)
+		if theirs.refused {
+			err = fmt.Errorf("node %d: %w", n.node, errRefusedByOthers)
+		}
+	}
+	if p := h.peer(n.node); p != nil && err != nil {
+		p.refused.set()
+	}
+	if err = cmp.Or(h.Refusal(), err); err != nil {
+		return err
+	}
 	if err := h.mergeRoster(theirs.joined); err != nil {
 		return err
 	}
-	if replaced := h.roster.current.Load().check(n, theirs.roster) != nil; replaced {
-		return nil // its stamps may be those of an abandoned history
-	}
-	return h.mergeStamps(n, theirs.stamps)
+	h.mergeStamps(n, theirs.stamps)
+	return nil
 }
 
 func (h *Host) encodedRoster() []byte {
-	return wire.Append(nil, &rosterFrame{h.roster.current.Load(), h.stampsToSend()})
+	return wire.Append(nil, &rosterFrame{h.roster.current.Load(), h.stampsToSend(), h.Refusal() != nil})
 }
 
 // greetRoster is the caller's side of the first exchange on a connection.
@@ -149,7 +171,7 @@ func (s *session) refresh(ctx context.Context) {
 }
 
 // exchangeRosters returns the peer's roster, or nil if its release has none. It ends the session if
-// this node's roster shows either directory as replaced.
+// the directory of either node is refused.
 func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err error) {
 	h, control := s.host, s.conns[classControl]
 	own, stamped := h.roster.current.Load(), h.ownStamp().count
@@ -163,7 +185,7 @@ func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err erro
 			return nil, err
 		}
 		defer h.pool.Put(body)
-		if theirs, err = h.receiveRoster(&s.hello, body); errors.Is(cmp.Or(err, h.checkMemory()), ErrForgot) {
+		if theirs, err = h.receiveRoster(&s.hello, body); isRefusal(err) {
 			control.close()
 		}
 		if err != nil {
@@ -176,7 +198,7 @@ func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err erro
 }
 
 // greetRoster is the listener's side of the first exchange on a connection. A refused caller gets
-// the roster too, because that tells it to end.
+// the roster too, because that tells it the reason.
 func (in *inbound) greetRoster() error {
 	h := in.host
 	f, err := readFrame(in.nc, &h.pool, maxRosterFrame)
@@ -196,19 +218,18 @@ func (in *inbound) greetRoster() error {
 	}
 	var refusal error
 	in.caller, refusal = h.acceptDirectory(in.caller.hello, theirs.roster)
-	if refusal != nil || errors.Is(err, ErrForgot) {
-		in.respond(f, h.encodedRoster(), nil)
-		return cmp.Or(err, refusal)
+	if err = cmp.Or(refusal, err); isRefusal(err) && !errors.Is(err, errForked) && h.Refusal() == nil {
+		in.respond(f, h.encodedRoster(), nil) // the caller will come to the same result
+	} else {
+		in.respond(f, h.encodedRoster(), err)
 	}
-	in.respond(f, h.encodedRoster(), err)
 	return err
 }
 
-// roster answers a later exchange.
+// roster answers a later exchange. After a refusal the next greeting tells the peer the reason.
 func (in *inbound) roster(f frame) {
 	_, err := in.host.receiveRoster(&in.caller.hello, f.body)
-	if errors.Is(err, ErrForgot) {
-		err = nil // the stamps in the answer tell it
+	if in.respond(f, in.host.encodedRoster(), err); isRefusal(err) {
+		_ = in.nc.Close() // serve then returns
 	}
-	in.respond(f, in.host.encodedRoster(), err)
 }

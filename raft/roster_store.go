@@ -1,30 +1,37 @@
 package raft
 
 import (
-	"errors"
 	"fmt"
 	"sync/atomic"
 
 	"balsa/internal/wire"
 )
 
-// ErrReplaced means that a node has joined the cluster with another data directory, or that an
-// operator has declared it lost. The cluster refuses the earlier directory for good.
-var ErrReplaced = errors.New("its data directory was replaced by another")
+// The keys of directoryBucket.
+const (
+	rosterKey = "roster"
+	stampsKey = "stamps"
+	pastsKey  = "past runs"
+)
 
-var rosterKey = []byte("roster")
+// directoryValues are encoded values of directoryBucket, by key.
+type directoryValues map[string][]byte
 
 // readDirectory decodes a key of directoryBucket. It leaves m unchanged if there is no such key.
-func (d *stableDB) readDirectory(key []byte, m wire.Message) error {
-	if value, ok := d.content.Load().get(directoryBucket, key); ok {
+func (d *stableDB) readDirectory(key string, m wire.Message) error {
+	if value, ok := d.content.Load().get(directoryBucket, []byte(key)); ok {
 		return wire.Decode(value, m)
 	}
 	return nil
 }
 
-// writeDirectory stores a key of directoryBucket durably.
-func (d *stableDB) writeDirectory(key, value []byte) error {
-	return d.change(func(tx *stableTx) { tx.put(directoryBucket, key, value) })
+// writeDirectory stores keys of directoryBucket atomically and durably.
+func (d *stableDB) writeDirectory(values directoryValues) error {
+	return d.change(func(tx *stableTx) {
+		for key, value := range values {
+			tx.put(directoryBucket, []byte(key), value)
+		}
+	})
 }
 
 // rosterStore holds this node's roster. A change is durable before it is visible.
@@ -34,12 +41,12 @@ type rosterStore struct {
 	current  atomic.Pointer[roster]
 	writing  chan struct{} // holds a token during a change
 	admitted chan struct{} // closed when the directory is a member
-	replaced chan struct{} // closed when another directory has replaced this one
+	changed  func()        // called after each change
 }
 
 // openRosterStore reads the roster. A directory without one gets an id, which is stored with the
 // first change.
-func openRosterStore(self func() clusterNode, stable *stableDB) (*rosterStore, error) {
+func openRosterStore(self func() clusterNode, stable *stableDB, changed func()) (*rosterStore, error) {
 	id, err := newIncarnation()
 	if err != nil {
 		return nil, err
@@ -49,11 +56,10 @@ func openRosterStore(self func() clusterNode, stable *stableDB) (*rosterStore, e
 		return nil, fmt.Errorf("read the roster from the term store: %w", err)
 	}
 	s := &rosterStore{
-		self: self, stable: stable,
-		writing: make(chan struct{}, 1), admitted: make(chan struct{}), replaced: make(chan struct{}),
+		self: self, stable: stable, changed: changed, writing: make(chan struct{}, 1), admitted: make(chan struct{}),
 	}
 	s.publish(r)
-	return s, s.checkSelf()
+	return s, nil
 }
 
 // checkSelf returns ErrReplaced if this node's directory was replaced.
@@ -78,37 +84,34 @@ func (s *rosterStore) change(f func(*roster) *roster) error {
 	if len(encoded) > maxRosterLen {
 		return fmt.Errorf("the roster has no room for %d node ids: reuse that of a removed node", len(next.joined))
 	}
-	if err := s.stable.writeDirectory(rosterKey, encoded); err != nil {
+	if err := s.stable.writeDirectory(directoryValues{rosterKey: encoded}); err != nil {
 		return fmt.Errorf("write the roster to the term store: %w", err)
 	}
 	s.publish(next)
+	s.changed()
 	return nil
 }
 
 // publish makes a roster visible. Calls must not overlap.
 func (s *rosterStore) publish(r *roster) {
 	s.current.Store(r)
-	if r.state != directoryMember {
-		return
-	}
-	event := s.admitted
-	if s.checkSelf() != nil {
-		event = s.replaced
-	}
-	select {
-	case <-event:
-	default:
-		close(event)
+	if r.state == directoryMember && s.checkSelf() == nil {
+		closeOnce(s.admitted)
 	}
 }
 
-// advance raises the state of this node's directory. It returns ErrReplaced if the roster has another
-// directory for this node.
-func (s *rosterStore) advance(state directoryState) error {
-	if err := s.change(func(r *roster) *roster { return r.withState(state) }); err != nil {
-		return err
+// closeOnce closes a channel that may be closed already. Calls for one channel must not overlap.
+func closeOnce(c chan struct{}) {
+	select {
+	case <-c:
+	default:
+		close(c)
 	}
-	return s.checkSelf()
+}
+
+// advance raises the state of this node's directory.
+func (s *rosterStore) advance(state directoryState) error {
+	return s.change(func(r *roster) *roster { return r.withState(state) })
 }
 
 // admit makes this node's directory a member, because the metadata group has admitted it at index.
@@ -145,8 +148,3 @@ func (h *Host) mergeRoster(entries rosterEntries) error {
 // Admitted returns a channel that is closed when the data directory is a member of its cluster: it is
 // a founder, or the metadata group has admitted it. A joining node must found no group before that.
 func (h *Host) Admitted() <-chan struct{} { return h.roster.admitted }
-
-// Replaced returns a channel that is closed when the host learns that another data directory has
-// replaced its own. It then refuses all peers, and the caller should close it. NewHost returns
-// ErrReplaced for that directory from then on.
-func (h *Host) Replaced() <-chan struct{} { return h.roster.replaced }

@@ -25,6 +25,9 @@ func withRosterCluster(t *testing.T, size int, test func(*testing.T, *rosterClus
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _ := newStoppedBubbleCluster(t, size, everyAppend, quick)
 		c := &rosterCluster{nodes, map[*testNode]*Metadata{}}
+		for _, n := range c.nodes {
+			n.fs = vfs.NewMem() // which can be copied
+		}
 		defer c.down(c.nodes...)
 		c.up(c.nodes...)
 		c.controller()
@@ -121,14 +124,7 @@ func (c *rosterCluster) replace(n *testNode) testDisk {
 	return old
 }
 
-func isReplaced(n *testNode) bool {
-	select {
-	case <-n.host.Replaced():
-		return true
-	default:
-		return false
-	}
-}
+func isReplaced(n *testNode) bool { return errors.Is(n.host.Refusal(), ErrReplaced) }
 
 func TestReplacedDirectoryMakesNoMajority(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
@@ -148,9 +144,6 @@ func TestReplacedDirectoryMakesNoMajority(t *testing.T) {
 			}
 			c.down(behind)
 			c.swap(n, current)
-			if _, err := NewHost(HostConfig{Node: n.id, Dir: old.dir}); !errors.Is(err, ErrReplaced) {
-				t.Fatalf("the next start of the old machine: %v", err)
-			}
 		}
 		c.up(behind, n)
 		c.same(want)
@@ -271,7 +264,7 @@ func openTestRoster(t *testing.T) *rosterStore {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = stable.Close() })
-	s, err := openRosterStore(func() clusterNode { return clusterNode{node: 1} }, stable)
+	s, err := openRosterStore(func() clusterNode { return clusterNode{node: 1} }, stable, func() {})
 	if err != nil {
 		t.Fatal(err)
 	}

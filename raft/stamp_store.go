@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,37 +13,28 @@ import (
 	"balsa/internal/wire"
 )
 
-// ErrForgot means that a data directory lacks entries or votes that its node has stored before. It is an
-// older copy, or it is empty and the node has started as a founder.
-var ErrForgot = errors.New("its data directory is older than the cluster remembers it")
-
 // stampInterval is the time between two stamps of a node that writes. It also bounds how long a node
 // keeps the stamps of its peers only in memory.
 const stampInterval = time.Second
-
-var stampsKey = []byte("stamps")
 
 // stampStore keeps the stamps in the term store. Only Host.keepStamps writes them, so no request waits for
 // the disk because of a stamp.
 type stampStore struct {
 	wrote  atomic.Bool   // a replica has stored an entry or a vote since the last stamp
 	urgent chan struct{} // a peer has begun a run, whose stamp is stored at once
-	forgot chan struct{} // see Host.Forgot
 
 	mu sync.Mutex // guards the fields below
 	stamps
 	accepted bool // a peer has got the own stamp, and has not contradicted it
 	unsaved  bool // known has changed
-	// evidence has stamps of this node that its own does not cover. They prove nothing if the directory
-	// turns out to be a joiner.
-	evidence map[clusterNode]stamp
 }
 
 // openStamps reads the stamps, and begins a run if the node can have peers.
 func (h *Host) openStamps() error {
 	s := &h.stamps
-	s.urgent, s.forgot, s.evidence = make(chan struct{}, 1), make(chan struct{}), map[clusterNode]stamp{}
-	if err := h.stable.readDirectory(stampsKey, &s.stamps); err != nil {
+	s.urgent = make(chan struct{}, 1)
+	err := errors.Join(h.stable.readDirectory(stampsKey, &s.stamps), h.stable.readDirectory(pastsKey, pasts{&s.stamps}))
+	if err != nil {
 		return fmt.Errorf("read the stamps from the term store: %w", err)
 	}
 	if s.known == nil {
@@ -52,7 +44,12 @@ func (h *Host) openStamps() error {
 		return nil
 	}
 	s.own = s.own.restarted(h.roster.current.Load().id, h.incarnation)
-	return h.stable.writeDirectory(stampsKey, wire.Append(nil, &s.stamps))
+	return h.stable.writeDirectory(s.encoded())
+}
+
+// encoded returns the stamps as the term store has them.
+func (s *stamps) encoded() directoryValues {
+	return directoryValues{stampsKey: wire.Append(nil, s), pastsKey: wire.Append(nil, pasts{s})}
 }
 
 // noteWrite is called after a replica has stored an entry or a vote.
@@ -82,7 +79,7 @@ func (h *Host) saveStamps() {
 	s := &h.stamps
 	s.mu.Lock()
 	next := stamps{s.own, s.known}
-	raises := s.accepted && (s.wrote.Swap(false) || !s.own.confirmed())
+	raises := s.accepted && h.Refusal() == nil && (s.wrote.Swap(false) || !s.own.confirmed())
 	if raises {
 		next.own.count++
 	}
@@ -90,11 +87,11 @@ func (h *Host) saveStamps() {
 		s.mu.Unlock()
 		return
 	}
-	encoded := wire.Append(nil, &next)
+	encoded := next.encoded()
 	s.unsaved = false
 	s.mu.Unlock()
 
-	err := h.stable.writeDirectory(stampsKey, encoded)
+	err := h.stable.writeDirectory(encoded)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -126,41 +123,31 @@ func (h *Host) stampsToSend() stamps {
 	return stamps{own, maps.Clone(h.stamps.known)}
 }
 
-// mergeStamps learns the stamps of a peer. It returns ErrForgot, and learns nothing, if that peer is an
-// image of the past: it may belong to a copy of the cluster, whose stamps have counted on.
-func (h *Host) mergeStamps(peer clusterNode, theirs stamps) error {
-	s, r, self := &h.stamps, h.roster.current.Load(), clusterNode{peer.cluster, h.node}
-	defer h.weighEvidence()
+// mergeStamps learns the stamps of a peer that has passed Host.examine.
+func (h *Host) mergeStamps(peer clusterNode, theirs stamps) {
+	s, r := &h.stamps, h.roster.current.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// Within a run the peer must judge by itself, because its messages can overtake each other.
-	was, is := s.known[peer], theirs.own
-	if r.isCurrent(peer, was) && is.id != 0 && is.run != was.run && !is.covers(was) {
-		return fmt.Errorf("node %d: %w", peer.node, ErrForgot)
-	}
 	s.learn(r, peer, theirs.own)
 	for n, one := range theirs.known {
 		if n.node != h.node {
 			s.learn(r, n, one)
 		}
 	}
-	switch told, e := theirs.known[self], r.joined[self]; {
-	case r.isCurrent(self, told) && !s.own.covers(told):
-		s.evidence[self] = told
-	case h.lacksCluster() && e.id != 0 && e.id != r.id: // it is new, so it cannot have been replaced
-		s.evidence[self] = stamp{id: e.id}
-	case told == s.own:
+	if theirs.known[clusterNode{peer.cluster, h.node}].same(s.own) {
 		s.accepted = true
 	}
-	return nil
 }
 
 // learn keeps a stamp of another node if it is later than the known one. The caller holds s.mu.
 func (s *stampStore) learn(r *roster, n clusterNode, is stamp) {
 	was, known := s.known[n]
 	fits := known || len(s.known) < maxStamps && len(n.cluster) <= maxClusterID
-	if is == was || !fits || !r.isCurrent(n, is) || r.isCurrent(n, was) && !is.covers(was) {
+	if is.same(was) || !fits || !r.isCurrent(n, is) || r.isCurrent(n, was) && !is.covers(was) {
 		return
+	}
+	if is.run == was.run {
+		is.past = cmp.Or(is.past, was.past)
 	}
 	if s.known[n], s.unsaved = is, true; is.run != was.run {
 		select {
@@ -169,33 +156,3 @@ func (s *stampStore) learn(r *roster, n clusterNode, is stamp) {
 		}
 	}
 }
-
-// weighEvidence closes the channel of Forgot if a peer has contradicted this directory, and it is a member.
-func (h *Host) weighEvidence() {
-	s, r := &h.stamps, h.roster.current.Load()
-	if r.state != directoryMember || h.roster.checkSelf() != nil {
-		return
-	}
-	cluster := h.cluster()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for self, told := range s.evidence {
-		if r.isCurrent(self, told) && (cluster == "" || cluster == self.cluster) && h.checkMemory() == nil {
-			close(s.forgot)
-		}
-	}
-}
-
-// checkMemory returns ErrForgot if this directory is known to have forgotten writes.
-func (h *Host) checkMemory() error {
-	select {
-	case <-h.stamps.forgot:
-		return fmt.Errorf("node %d: %w", h.node, ErrForgot)
-	default:
-		return nil
-	}
-}
-
-// Forgot returns a channel that is closed when a peer proves that the data directory has forgotten writes.
-// The host then refuses all peers. The caller should close it, and call Rejoin.
-func (h *Host) Forgot() <-chan struct{} { return h.stamps.forgot }

@@ -10,6 +10,10 @@ func TestStampCoversOnlyItsOwnPast(t *testing.T) {
 	for run := range uint64(50) {
 		restarting = restarting.restarted(1, 200+run)
 	}
+	veteran := later
+	for run := range uint64(2 * len(pastRuns{})) {
+		veteran = wrote(veteran.restarted(1, 300+run), 1)
+	}
 	for name, c := range map[string]struct {
 		own, remembered stamp
 		want            bool
@@ -24,6 +28,9 @@ func TestStampCoversOnlyItsOwnPast(t *testing.T) {
 		"image that keeps restarting": {restarting, later, false},
 		"image that has written more": {wrote(image.restarted(1, 101), 99), later, false},
 		"second start of one image":   {image.restarted(1, 102), image.restarted(1, 101), false},
+		"image that then restarts":    {wrote(image.restarted(1, 101), 99).restarted(1, 102), later, false},
+		"after a refused image":       {later.restarted(1, 102), image.restarted(1, 101), true},
+		"has restarted very often":    {veteran, later, true},
 	} {
 		if got := c.own.covers(c.remembered); got != c.want {
 			t.Errorf("%s: %+v covers %+v: %t", name, c.own, c.remembered, got)

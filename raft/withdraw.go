@@ -4,7 +4,10 @@ import "slices"
 
 // Withdraw takes this node out of all its groups because its disk is broken, or lets it return. Meanwhile
 // its replicas neither lead, vote nor acknowledge. Its peers treat it as dead, but Call still works.
-func (h *Host) Withdraw(withdrawn bool) { h.withdrawn.Store(withdrawn) }
+func (h *Host) Withdraw(withdrawn bool) {
+	h.objections.sick.Store(withdrawn)
+	h.weighObjections()
+}
 
 // DeclineLeaderships keeps peers of releases up to 0.4 from handing leaderships to this node. Later releases
 // know the reason, and decide by themselves.

@@ -94,7 +94,7 @@ func (s *Server) checkServing() admin.Check {
 	switch {
 	case s.stage.stopping.Load():
 		c.Status, c.Reason = admin.Failed, "the node is stopping"
-	case !s.isReady():
+	case !s.isReady(), s.host.Refusal() != nil:
 		c.Status, c.Reason = admin.Failed, s.unavailable()
 	}
 	return c

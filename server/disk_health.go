@@ -46,14 +46,14 @@ func (s *Server) unavailable() string {
 	switch {
 	case s.storage.health.Withdrawn():
 		return s.diskCondition().Problem(int32(s.node)) + ", so it serves no clients"
+	case s.host.Refusal() != nil:
+		return s.refusalAdvice(!s.needsLogin()) // the caller has not logged in
 	case s.isReady():
 		return ""
 	case s.metadata.Rebuilding() != nil:
 		return "the node's metadata is damaged: " + rebuildRemedy
-	case s.members.Obstacle() != "" && s.needsLogin(): // the caller has not logged in
-		return "the node has lost data, and cannot join by itself: see its log"
-	case s.members.Obstacle() != "":
-		return s.members.Obstacle()
+	case s.awaitsRefusedPeers():
+		return s.refusedPeersAdvice(!s.needsLogin())
 	case s.Controller() == raft.NoNode:
 		return kafkaerr.AwaitsMajority
 	}

@@ -79,8 +79,26 @@ func (s *Server) open() error {
 	return nil
 }
 
-// openDataDir locks the data directory, and checks that it is this node's.
+// openDataDir locks the data directory, and checks that it is this node's. It creates nothing in an empty
+// directory that may stand for a missing volume.
 func (s *Server) openDataDir(fs vfs.FS) error {
+	peerTLS, err := membership.PeerTLS(&s.config, s.logger)
+	if err != nil {
+		return err
+	}
+	if s.security != nil && peerTLS != nil {
+		peerTLS.Protocols = map[string]func(context.Context, *tls.Conn){clusterca.Protocol: s.security.ServeJoin}
+	}
+	node := membership.NodeConfig{
+		Settings: &s.config,
+		FS:       fs,
+		Dialer:   peer.Dialer{TLS: peerTLS, Connect: s.platform.Dial},
+		Image:    s.machine.Image,
+		Logger:   s.logger,
+	}
+	if node.Joins, err = membership.CheckEmpty(node); err != nil {
+		return err
+	}
 	dir := s.config.DataDir
 	if err := fs.MkdirAll(filepath.Join(dir, membership.MetadataDir)); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
@@ -95,20 +113,7 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 	if _, ok := fs.(vfs.OS); ok {
 		s.storage.trash = resources.OpenTrash(dir, s.storage.budget, s.logger)
 	}
-	peerTLS, err := membership.PeerTLS(&s.config, s.logger)
-	if err != nil {
-		return err
-	}
-	if s.security != nil && peerTLS != nil {
-		peerTLS.Protocols = map[string]func(context.Context, *tls.Conn){clusterca.Protocol: s.security.ServeJoin}
-	}
-	s.identity, err = membership.OpenNode(membership.NodeConfig{
-		Settings: &s.config,
-		FS:       fs,
-		Dialer:   peer.Dialer{TLS: peerTLS, Connect: s.platform.Dial},
-		Image:    s.machine.Image,
-		Logger:   s.logger,
-	})
+	s.identity, err = membership.OpenNode(node)
 	return err
 }
 
@@ -228,7 +233,6 @@ func (s *Server) watchBrokers(leaders *leadership.Table) {
 		Metadata: s.metadata,
 		Replicas: s.manager,
 		Outages:  s.leaders.Outages,
-		InSync:   s.leaders.InSync,
 		Watch:    s.machine.Watch,
 		Control:  s.controller.Do,
 		Serving:  s.isReady,

@@ -46,7 +46,6 @@ func (s *Server) openHost() error {
 		}
 		return err
 	}
-	host.DeclineAdmission(s.identity.Unasked()) // until the controller has found no obstacle
 	s.host, s.relay = host, leadership.NewRelay(host, host.Alive)
 	s.services = &heldServices{Transport: s.relay}
 	s.peers = peer.NewWithState(s.services, peer.State{

@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/client/rabbitmq"
 	"balsa/internal/timers"
+	"balsa/raft"
 	"balsa/server/cluster"
 )
 
@@ -31,6 +32,7 @@ type stages struct {
 	hasAdmin   chan struct{} // closed when createAdmin has ended
 	hasInitial chan struct{} // closed when createInitial has ended
 	ready      chan struct{} // closed when the broker serves clients
+	rejoin     chan struct{} // gets the order of `balsa cluster recover` to give the data directory up
 	refusing   atomic.Bool   // see refuseWhileStarting
 	stopping   atomic.Bool   // Run hands the leaderships over
 
@@ -40,7 +42,10 @@ type stages struct {
 
 // Run serves clients until ctx ends. Then it hands leaderships over, answers the requests that it
 // has received, and closes the logs. It returns nil after a clean stop. It releases all resources
-// in any case. After raft.ErrForgot, run a new Server with the same settings: it joins the cluster again.
+// in any case.
+//
+// It returns raft.ErrForgot if the operator has given up a data directory that the cluster refuses. Then run
+// a new Server with the same settings: it joins the cluster again.
 func (s *Server) Run(ctx context.Context) error {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
@@ -78,14 +83,15 @@ func (s *Server) Run(ctx context.Context) error {
 	serving, refuse := context.WithCancel(ctx)
 	defer refuse()
 	asked := make(chan struct{})
-	var foreign, refusal error // read after wg.Wait
+	var foreign error // read after wg.Wait, like givenUp
+	var givenUp *raft.Directory
 	wg.Go(func() {
 		if foreign = s.members.WatchCluster(background, asked); foreign != nil {
 			refuse()
 		}
 	})
 	wg.Go(func() {
-		refusal = s.watchDirectory(background)
+		givenUp = s.watchDirectory(background)
 		refuse()
 	})
 	var halted error
@@ -118,7 +124,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.stopMonitoring(grace)
 	stop()
 	wg.Wait()
-	err = errors.Join(err, halted, foreign, s.prepareRejoin(refusal), s.Close())
+	err = errors.Join(err, halted, foreign, s.prepareRejoin(givenUp), s.Close())
 	s.logger.Info("stopped")
 	return err
 }

@@ -133,11 +133,12 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	s.frontEnds.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
 	s.frontEnds.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
 	s.stage.joined, s.frontEnds.failed = make(chan struct{}), make(chan error, 1)
+	s.stage.rejoin = make(chan struct{}, 1)
 	s.stage.definitions, s.stage.triedDefinitions = definitions, make(chan struct{})
 	s.machine.Observe(s.guard.logins)
 	s.scheduler = s.newScheduler()
 	if err := s.open(); err != nil {
-		return nil, errors.Join(s.explainReplaced(err), s.Close())
+		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }

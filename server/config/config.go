@@ -36,9 +36,11 @@ type Config struct {
 	Peers       []Peer `yaml:"peers" koanf:"peers"`             // all initial brokers, including this one; empty for a single node
 	// Join lists peer listeners of an existing cluster, as host:port,... A node without data joins
 	// that cluster, instead of forming a new one with Peers. A node with data uses the addresses to
-	// find the others. So the setting may stay, like controller.quorum.bootstrap.servers.
+	// find the others. If the setting is new, a node whose directory the cluster refuses joins too.
 	Join string `yaml:"join" koanf:"join"`
-	Rack string `yaml:"rack" koanf:"rack" kafka:"broker.rack"`
+	// JoinIfEmpty lets a node without data join its Peers if they know it. They can still form a new cluster.
+	JoinIfEmpty bool   `yaml:"join-if-empty" koanf:"join-if-empty" help:"An empty data directory counts as a lost disk, and the node is rebuilt by its peers. Set it only where the volume cannot be missing by accident."`
+	Rack        string `yaml:"rack" koanf:"rack" kafka:"broker.rack"`
 	// ReplicaSelector chooses the replica that consumers read from (KIP-392). With RackAwareReplicaSelector, consumers
 	// with a client.rack read from a replica in their rack. With LeaderReplicaSelector, or if it is
 	// empty, they read from the leader. All brokers should have the same value.

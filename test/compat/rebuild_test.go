@@ -78,11 +78,5 @@ func returnOldMachine(f *fixture.Fixture, r release, lost *harness.Node, binary 
 	f.Must(lost.Kill())
 	lost.Argv[0] = binary
 	f.Must(lost.Start())
-	awaitLine(lost, "move this directory away")
-	f.Eventually("the replaced node exits", timeout, func(context.Context) error {
-		if lost.Running() {
-			return errors.New("it still runs")
-		}
-		return nil
-	})
+	awaitLine(lost, "its data directory was replaced by another")
 }

@@ -59,7 +59,7 @@ func takeImage(t *testing.T, c *harness.Cluster, n *harness.Node) (rollBack func
 }
 
 // Only nodes 2 and 3 have the second record. Node 3 forgets it, and meets node 1, which has restarted.
-func TestNodeThatForgotIsRebuilt(t *testing.T) {
+func TestNodeThatForgotWaitsForJoin(t *testing.T) {
 	t.Parallel()
 	for _, disk := range []string{"rolled back", "empty"} {
 		t.Run(disk, func(t *testing.T) {
@@ -81,8 +81,10 @@ func TestNodeThatForgotIsRebuilt(t *testing.T) {
 				return strings.Contains(out, "waits for a majority")
 			})
 			must(t, behind.Start())
-			eventually(t, "the node joins", func() bool { return strings.Contains(n.LastLines(99), "rebuild it") })
-			must(t, other.Start())
+			awaitRefusal(t, n, "--join")
+			must(t, errors.Join(other.Start(), n.Stop(waitTimeout)))
+			n.Argv = append(n.Argv, "--join", peerAddress(other))
+			must(t, n.Start())
 			awaitHealth(t, c)
 			must(t, other.Kill())
 			wantValues(t, consume(t, c, "scans", kgo.NewOffset().AtStart(), 2), 0, "a", "b")
@@ -108,10 +110,14 @@ func TestLastDiskIsEnough(t *testing.T) {
 	produce(t, client(t, c), "scans", "b")
 	wantRecover(t, c, 0, "nothing to recover", "2", "3", "--execute")
 	for _, n := range c.Nodes[1:] {
-		if out, code := execute(t, n.Argv[1:]...); code != 1 || !strings.Contains(out, "up as lost") {
-			t.Fatalf("the lost machine ends with %d:\n%s", code, out)
-		}
-		must(t, errors.Join(os.RemoveAll(n.DataDir), n.Start()))
+		must(t, n.Start())
+	}
+	for _, n := range c.Nodes[1:] {
+		awaitRefusal(t, n, "up as lost")
+	}
+	for _, n := range c.Nodes[1:] {
+		n.Argv = append(n.Argv, "--join", peerAddress(c.Nodes[0]))
+		must(t, errors.Join(n.Kill(), os.RemoveAll(n.DataDir), n.Start()))
 	}
 	awaitHealth(t, c)
 	awaitTimeline(t, c, 2)
@@ -160,10 +166,7 @@ func TestRecoveryOfOnePartition(t *testing.T) {
 	must(t, n.Stop(waitTimeout))
 	rollBack()
 	must(t, n.Start())
-	eventually(t, "the node waits for an operator", func() bool {
-		_, out, _ := command(t, c, "doctor", "--timeout", "5s")
-		return strings.Contains(out, "cannot rebuild its 1 partition")
-	})
+	awaitRefusal(t, n, "older than the cluster remembers it")
 
 	wantRecover(t, c, 0, "1 open transaction ended, 1 committed offset moved back", "--execute")
 	awaitHealth(t, c)

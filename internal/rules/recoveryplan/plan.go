@@ -22,6 +22,8 @@ type Plan struct {
 	// Survivors have answered. Joiners are those of them whose data directory is empty or an older copy.
 	Survivors []Node  `json:"survivors"`
 	Joiners   []int32 `json:"joiners"`
+	// Refused are the joiners that wait for an operator. The recovery makes them join with the data that they have.
+	Refused []int32 `json:"refused,omitempty"`
 	// MetadataFrom is the node whose metadata goes on. It is nil if the metadata has a majority.
 	MetadataFrom *int32 `json:"metadata_from"`
 	// Partitions are those without a majority, including the coordinator shards.

@@ -45,7 +45,7 @@ type Contact struct {
 	machine   *cluster.Machine
 	alive     func(raft.NodeID) bool
 	leadsAny  func() bool
-	withdrawn func() bool // health.Monitor.Withdrawn
+	withdrawn func() bool // its disk is broken, or its data directory is refused
 	logger    *slog.Logger
 
 	abandoned atomic.Bool // the node has heard no controller at the last missedChecks checks

@@ -98,7 +98,8 @@ func New(c Config) *View {
 	v.Elections = &Elections{peers: c.Peers, image: c.Machine.Image, leader: c.Table.get, balancer: v.balancer}
 	v.Contact = &Contact{
 		peers: c.Peers, group: c.Metadata, machine: c.Machine, alive: c.Host.Alive, leadsAny: v.leadsAny,
-		withdrawn: c.Health.Withdrawn, logger: c.Logger, inRound: make(chan struct{}, 1),
+		withdrawn: func() bool { return c.Health.Withdrawn() || c.Host.Refusal() != nil },
+		logger:    c.Logger, inRound: make(chan struct{}, 1),
 	}
 	v.hearsay = &hearsay{
 		peers: c.Peers, table: c.Table, brokers: v.Brokers, alive: c.Host.Alive, found: c.Relay.setRoutes,

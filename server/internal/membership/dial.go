@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -38,6 +39,21 @@ func (n *Node) Dial(ctx context.Context, node raft.NodeID, failed int) (net.Conn
 		return nil, fmt.Errorf("%w: %s", raft.ErrUnreachable, err.Error())
 	}
 	return nc, err
+}
+
+// Addresses returns the possible addresses of all other brokers that this node has heard of.
+func (n *Node) Addresses() map[raft.NodeID][]string {
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(n.book.lastSaved().Peers)), maps.Keys(n.image().Brokers))
+	for _, p := range n.settings.Peers {
+		ids = append(ids, raft.NodeID(p.ID))
+	}
+	all := map[raft.NodeID][]string{}
+	for _, id := range ids {
+		if id != n.id {
+			all[id] = n.addressesOf(id)
+		}
+	}
+	return all
 }
 
 // addressesOf returns the possible addresses of another broker, best first: the one with which it

@@ -33,10 +33,12 @@ type identity struct {
 	// metadata yet. The cluster may know the node from before its disk was lost, so all its
 	// replicas have to join their groups anew.
 	Joining bool `json:"joining,omitempty"`
-	// Unasked says that the node joins because it has forgotten its data, and not because of --join.
+	// Unasked says that release 0.5 has begun to join without the operator's consent.
 	Unasked bool `json:"unasked,omitempty"`
-	// RolledBack is set from the proof that the directory has forgotten writes until it is a joiner's.
-	RolledBack *rollback `json:"rolled_back,omitempty"`
+	// Rejoin is set from the operator's consent to give a refused directory up until it is a joiner's.
+	Rejoin *rejoinOrder `json:"rolled_back,omitempty"`
+	// LastStart says whether the node had --join when it last started. Releases up to 0.5 leave it empty.
+	LastStart string `json:"last_start,omitempty"`
 	// ClusterID is empty until the node is registered for the first time. It is also empty in
 	// directories of early versions, until the next start.
 	ClusterID string `json:"cluster_id,omitempty"`
@@ -48,12 +50,15 @@ type identity struct {
 
 const identityVersion = 1
 
+// The values of identity.LastStart.
+const (
+	withJoin    = "with join"
+	withoutJoin = "without join"
+)
+
 // assignDataDir assigns a new data directory to this node. It returns an error if the directory
 // belongs to another node or is incomplete. joins says whether this node joins an existing cluster.
-// An empty directory also joins if isKnown says that the cluster knows its node.
-func assignDataDir(
-	fs vfs.FS, dir string, node raft.NodeID, joins bool, isKnown func() (bool, error),
-) (identity, error) {
+func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool) (identity, error) {
 	var id identity
 	if err := checkRestored(fs, dir); err != nil {
 		return id, err
@@ -69,12 +74,7 @@ func assignDataDir(
 			return id, fmt.Errorf("read data directory: %w", err)
 		}
 		joins = joins && !hasMetadata // directories of early versions have data but no identity
-		if !joins && !hasMetadata {
-			if id.Unasked, err = isKnown(); err != nil {
-				return id, err
-			}
-		}
-		id = identity{Version: identityVersion, NodeID: node, Joining: joins || id.Unasked, Unasked: id.Unasked}
+		id = identity{Version: identityVersion, NodeID: node, Joining: joins}
 		return id, writeIdentity(fs, dir, id)
 	}
 	if err != nil {

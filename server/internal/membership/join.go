@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"balsa/internal/throttle"
@@ -42,7 +41,7 @@ type joinRequest struct {
 	ClusterID   string      `json:"cluster_id,omitempty"` // of the broker's data; empty if it has none
 	// Ask is set if the broker only asks whether it is registered.
 	Ask bool `json:"ask,omitempty"`
-	// Unasked is set if the broker has forgotten its data, and was not started with --join.
+	// Unasked is set by a broker of release 0.5 that has forgotten its data, and has no --join.
 	Unasked bool `json:"unasked,omitempty"`
 	// Forwarded is set if a broker passed the request on to the leader.
 	Forwarded bool `json:"forwarded,omitempty"`
@@ -58,10 +57,10 @@ type joinAnswer struct {
 	Led bool `json:"led,omitempty"`
 	// Starting says that the broker has no metadata yet. It has only noted the address of the caller.
 	Starting bool `json:"starting,omitempty"`
-	// Obstacle is the reason why the broker may join only with --join. Rebuilds, in the answer to Ask, says
-	// that none is known. Earlier releases send neither.
+	// NeedsRestore says that the broker has partitions that only its part of a restore can bring back.
+	NeedsRestore bool `json:"needs_restore,omitempty"`
+	// Obstacle keeps a broker of release 0.5 from joining without --join.
 	Obstacle string `json:"obstacle,omitempty"`
-	Rebuilds bool   `json:"rebuilds,omitempty"`
 }
 
 const joinVersion = 1
@@ -88,10 +87,8 @@ func (a *joinAnswer) Fields(f *peer.Fields) {
 type joins struct {
 	*addressBook
 	node    raft.NodeID
-	address string                // of this broker's peer listener
-	seeds   []string              // brokers to ask
-	unasked bool                  // see joinRequest
-	refusal atomic.Pointer[error] // see refused
+	address string   // of this broker's peer listener
+	seeds   []string // brokers to ask
 	// timeout is how long there must be no leader before run asks. 0: it asks at once.
 	timeout time.Duration
 	host    *raft.Host
@@ -100,8 +97,6 @@ type joins struct {
 	image   func() *cluster.Image
 	cluster func() string      // id of this broker's cluster; empty if unknown
 	leader  func() raft.NodeID // of the metadata group
-	inSync  func(raft.NodeID, cluster.TopicID, int32) bool
-	serving func() bool
 	// fromBackup says that a restore has made this node, and so its cluster.
 	fromBackup bool
 	logger     *slog.Logger
@@ -116,17 +111,17 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		Version: joinVersion, ClusterID: image.ClusterID, Registered: registered || image.Unregistered[r.Node], Peers: j.addresses(image),
 	}
 	if r.Ask || r.Unasked {
-		answer.Obstacle = j.obstacle(image, r)
+		answer.Obstacle = "the other nodes do not rebuild it unasked"
 	}
 	switch {
 	case r.Ask:
-		answer.Led, answer.Rebuilds = j.leader() != raft.NoNode, answer.Obstacle == ""
-		answer.Registered = answer.Registered || j.lastSaved().Peers[r.Node] != "" // the image may be empty yet
-		answer.Registered = answer.Registered || j.awaitsRestore(image, r.Node)
+		var awaited bool
+		awaited, answer.NeedsRestore = j.awaitsRestore(image, r.Node)
+		answer.Led = j.leader() != raft.NoNode
+		// The image of a starting node may still be empty.
+		answer.Registered = answer.Registered || awaited || j.lastSaved().Peers[r.Node] != ""
 		return answer, nil
-	case r.Unasked && !j.serving():
-		return joinAnswer{}, errors.New("this node is starting") // its image may lack an obstacle
-	case answer.Obstacle != "":
+	case r.Unasked:
 		return answer, nil
 	case image.ClusterID == "" && r.ClusterID != "" && r.ClusterID == j.cluster() && r.Node != j.node:
 		// After a restart, the metadata may be empty until its group has a leader. The election can
@@ -199,7 +194,6 @@ func (j *joins) run(ctx context.Context, done func() bool) {
 // askSeeds asks the brokers one after another until one accepts.
 func (j *joins) askSeeds(ctx context.Context) {
 	request := joinRequest{Version: joinVersion, Node: j.node, PeerAddress: j.address, ClusterID: j.cluster()}
-	request.Unasked = j.unasked && !j.host.Directory().Listed
 	for _, seed := range j.seeds {
 		answer, err := peer.CallAddress(ctx, j.dialer, seed, j.node, joinService, request)
 		if err == nil {
@@ -209,8 +203,6 @@ func (j *joins) askSeeds(ctx context.Context) {
 			continue
 		}
 		if err == nil {
-			j.refusal.Store(nil)
-			j.host.DeclineAdmission(false)
 			return
 		}
 		problem := fmt.Sprintf("%s: %v", seed, err)
@@ -222,9 +214,6 @@ func (j *joins) askSeeds(ctx context.Context) {
 
 // learn stores the addresses of the cluster's brokers.
 func (j *joins) learn(a joinAnswer) error {
-	if a.Obstacle != "" {
-		return j.refused(a.Obstacle)
-	}
 	if own := j.cluster(); own != "" && own != a.ClusterID {
 		return fmt.Errorf("this node has data of cluster %s, but the broker belongs to cluster %s", own, a.ClusterID)
 	}

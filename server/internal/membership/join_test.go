@@ -8,8 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/config"
 	"balsa/server/peer"
 )
 
@@ -71,17 +73,14 @@ func TestJoinIsRefused(t *testing.T) {
 	if err != nil || !answer.Registered {
 		t.Errorf("is node 3 registered: %+v, %v", answer, err)
 	}
-	image.Unregistered[6], image.Brokers[8] = true, cluster.Broker{ID: 8, PeerAddress: "eight:1"}
-	image.Topics[cluster.TopicID{1}] = &cluster.Topic{Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 8}}}}
-	for empty, want := range map[placement]string{
-		{5, "five:1"}: "false <nil>", {3, "three:1"}: "true <nil>", {3, "elsewhere:1"}: "at another address, three:1",
-		{6, "six:1"}: "was removed", {8, "eight:1"}: "1 partition with one or two replicas",
-	} {
-		got := fmt.Sprint(isKnown(peer.Dialer{}, empty, []string{listener.Addr().String(), "127.0.0.1:1"}))
-		if !strings.Contains(got, want) {
-			t.Errorf("%v starts without data: %s, want %s", empty, got, want)
-		}
+	unasked := joinRequest{Version: 1, Node: 9, PeerAddress: "nine:1", Unasked: true}
+	answer, err = peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 9, joinService, unasked)
+	if err != nil || answer.Obstacle == "" || len(j.recent()) != 2 {
+		t.Errorf("a node of 0.5 joins unasked: %+v, %v", answer, err)
 	}
+	image.Unregistered[6], j.fromBackup = true, true
+	image.Topics[cluster.TopicID{1}] = &cluster.Topic{Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 8}}}}
+	checkEmptyDirectories(t, listener.Addr().String())
 	image.ClusterID = ""
 	_, err = peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 4, joinService,
 		joinRequest{Version: 1, Node: 4, PeerAddress: "four:1"})
@@ -97,6 +96,33 @@ func TestJoinIsRefused(t *testing.T) {
 	image.ClusterID = "here"
 	if err := j.learn(joinAnswer{Version: 1, ClusterID: "there"}); err == nil {
 		t.Error("learned from another cluster")
+	}
+}
+
+// checkEmptyDirectories starts nodes without data beside a peer. That one knows node 3, has removed node 6, and
+// awaits the restore of node 8.
+func checkEmptyDirectories(t *testing.T, address string) {
+	for _, c := range []struct {
+		node        int32
+		join        string
+		joinIfEmpty bool
+		want        string
+	}{
+		{node: 5, want: "false <nil>"},
+		{node: 5, joinIfEmpty: true, want: "false <nil>"},
+		{node: 3, want: "--data-dir and --node-id. If its data is lost, start it with --join " + address},
+		{node: 3, join: address, want: "true <nil>"},
+		{node: 3, joinIfEmpty: true, want: "true <nil>"},
+		{node: 6, want: "is or was a member"},
+		{node: 8, joinIfEmpty: true, want: "Only `balsa restore`"},
+	} {
+		settings, fs := config.Default(), vfs.NewMem()
+		settings.NodeID, settings.Join, settings.JoinIfEmpty = c.node, c.join, c.joinIfEmpty
+		settings.Peers = []config.Peer{{ID: 1, Address: address}, {ID: c.node, Address: "own:1"}}
+		got := fmt.Sprint(CheckEmpty(NodeConfig{Settings: &settings, FS: fs, Logger: slog.New(slog.DiscardHandler)}))
+		if files, _ := fs.ReadDir("/"); !strings.Contains(got, c.want) || len(files) > 0 {
+			t.Errorf("%+v: %s, and it has made %v", c, got, files)
+		}
 	}
 }
 

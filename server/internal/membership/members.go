@@ -20,7 +20,6 @@ type Config struct {
 	Metadata *raft.Metadata
 	Replicas *partition.Manager
 	Outages  Outages
-	InSync   func(raft.NodeID, cluster.TopicID, int32) bool
 	// Watch returns the metadata, and a channel that is closed when it changes.
 	Watch func() (*cluster.Image, <-chan struct{})
 	// Control sends a request to the controller.
@@ -57,16 +56,13 @@ func New(c Config) *Members {
 		node:        n.id,
 		address:     n.settings.PeerAddress(),
 		seeds:       n.seeds(),
-		unasked:     n.Unasked(),
 		fromBackup:  n.identity.FromBackup,
-		inSync:      c.InSync,
 		host:        c.Host,
 		peers:       c.Peers,
 		dialer:      n.Dialer,
 		image:       n.image,
 		cluster:     n.ClusterID,
 		leader:      func() raft.NodeID { return c.Metadata.Leadership().Leader },
-		serving:     c.Serving,
 		logger:      n.logger,
 	}
 	if c.Metadata.Rebuilding() != nil {
@@ -121,7 +117,10 @@ func (m *Members) LeadershipChanged(id raft.GroupID, l raft.Leadership) {
 // marked to join their groups. From now on the data directory belongs to this cluster.
 func (m *Members) FinishJoining() error {
 	n := m.node
-	joined := identity{Version: identityVersion, NodeID: n.id, ClusterID: n.ClusterID()}
+	joined := identity{Version: identityVersion, NodeID: n.id, ClusterID: n.ClusterID(), LastStart: withoutJoin}
+	if n.settings.Join != "" {
+		joined.LastStart = withJoin
+	}
 	if err := m.replicas.EndRejoining(); err != nil || joined == n.identity {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"balsa/log/vfs"
 	"balsa/raft"
@@ -21,6 +20,8 @@ type NodeConfig struct {
 	Dialer   peer.Dialer
 	Image    func() *cluster.Image
 	Logger   *slog.Logger
+	// Joins says that a new data directory joins an existing cluster. It is the result of CheckEmpty.
+	Joins bool
 }
 
 // Node is this broker as a member of its cluster. It is safe for concurrent use.
@@ -51,10 +52,8 @@ func OpenNode(c NodeConfig) (*Node, error) {
 		names:    newNames(c.Logger),
 	}
 	var err error
-	n.identity, err = assignDataDir(c.FS, c.Settings.DataDir, n.id, c.Settings.Join != "", func() (bool, error) {
-		return isKnown(c.Dialer, n.placement(), n.otherPeers())
-	})
-	if err == nil && n.identity.RolledBack != nil {
+	n.identity, err = assignDataDir(c.FS, c.Settings.DataDir, n.id, c.Joins)
+	if err == nil && n.identity.Rejoin != nil {
 		if err = n.rejoin(); err != nil {
 			err = fmt.Errorf("prepare data directory %s to join again: %w", c.Settings.DataDir, err)
 		}
@@ -65,15 +64,11 @@ func OpenNode(c NodeConfig) (*Node, error) {
 	if err != nil {
 		return n, err
 	}
-	if n.loadAddresses(); !n.identity.Unasked {
-		return n, nil
+	if n.identity.Unasked && c.Settings.Join == "" && !c.Settings.JoinIfEmpty {
+		return n, fmt.Errorf("data directory %s was empty or an older copy, and has not finished joining. %s",
+			c.Settings.DataDir, n.emptyRemedies())
 	}
-	if len(n.seeds()) == 0 {
-		return n, fmt.Errorf("data directory %s is an older copy that knows no other node: start with --join",
-			c.Settings.DataDir)
-	}
-	n.logger.Warn("the data directory is empty or an older copy, so the other nodes will rebuild it",
-		"dir", c.Settings.DataDir)
+	n.loadAddresses()
 	return n, nil
 }
 
@@ -81,25 +76,17 @@ func (n *Node) placement() placement { return placement{node: n.id, address: n.s
 
 // seeds returns the addresses of the brokers that this node asks when it has to join.
 func (n *Node) seeds() []string {
-	seeds := n.otherPeers()
-	if n.settings.Join != "" {
-		seeds = n.settings.JoinAddresses()
+	switch {
+	case n.settings.Join != "":
+		return n.settings.JoinAddresses()
+	case n.Joining(): // the founder of a cluster that has grown has no peers in its settings
+		return n.knownOthers()
 	}
-	if n.identity.Unasked { // the founder of a cluster that has grown has neither setting
-		for id, address := range n.book.lastSaved().Peers {
-			if id != n.id && !slices.Contains(seeds, address) {
-				seeds = append(seeds, address)
-			}
-		}
-	}
-	return seeds
+	return n.otherPeers()
 }
 
 // Joining reports whether the node started without data in a cluster that may know it.
 func (n *Node) Joining() bool { return n.identity.Joining }
-
-// Unasked reports whether the node joins because it has forgotten its data, and has no --join.
-func (n *Node) Unasked() bool { return n.identity.Unasked && n.settings.Join == "" }
 
 // ClusterID returns the id of the cluster to which this node's data belongs, or an empty string if
 // it is not known yet.

@@ -27,7 +27,7 @@ func (n *node) serveCommand(ctx context.Context, q recoveryplan.Request) (recove
 		return recoveryplan.Plan{}, errors.New("another recovery is under way at this node")
 	}
 	defer n.busy.Store(false)
-	s, err := n.survey(ctx)
+	s, err := n.survey(ctx, q.Lost)
 	if err == nil {
 		err = s.checkLost(q.Lost)
 	}
@@ -38,9 +38,12 @@ func (n *node) serveCommand(ctx context.Context, q recoveryplan.Request) (recove
 	if !q.Execute {
 		return p.Plan, nil
 	}
+	if len(p.Refused) > 0 { // Ask comes back when they have started again
+		return p.Plan, n.orderRejoins(ctx, p)
+	}
 	if p.HasWork() {
 		n.Logger.Warn("an operator recovers the cluster from a lost majority", "lost", s.silent)
-		err = n.execute(ctx, p, q.Empty)
+		err = n.execute(ctx, p, q)
 	}
 	if err == nil { // also without work, in case an earlier recovery was interrupted here
 		err = n.endTransactions(ctx, p)
@@ -54,7 +57,7 @@ func (n *node) serveCommand(ctx context.Context, q recoveryplan.Request) (recove
 
 // execute revives the metadata, then the coordinator shards, and then the partitions. Only with the
 // metadata do the nodes open their replicas. So it surveys those again, and corrects the plan.
-func (n *node) execute(ctx context.Context, p *plan, empty bool) error {
+func (n *node) execute(ctx context.Context, p *plan, q recoveryplan.Request) error {
 	if _, err := n.callAll(ctx, p.nodes(), step{ShutOut: p.shutOut()}); err != nil {
 		return err
 	}
@@ -65,14 +68,14 @@ func (n *node) execute(ctx context.Context, p *plan, empty bool) error {
 	if _, err := n.callAll(ctx, p.nodes(), step{Open: version}); err != nil {
 		return err
 	}
-	s, err := n.survey(ctx)
+	s, err := n.survey(ctx, q.Lost)
 	if err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(s.silent, func(id raft.NodeID) bool { return !slices.Contains(p.silent, id) }); i >= 0 {
 		return fmt.Errorf("node %d has stopped answering", s.silent[i])
 	}
-	final := s.plan(empty)
+	final := s.plan(q.Empty)
 	p.Partitions, p.stranded = final.Partitions, final.stranded
 	if _, err := n.callAll(ctx, s.nodes(), step{Clear: &revivals{Of: final.revivals}}); err != nil {
 		return err

@@ -2,7 +2,8 @@
 // (docs/internals/adr/0039-recovery.md).
 //
 // The node that gets the command surveys all nodes (survey.go), makes a plan (plan.go), and sends them
-// its steps (execute.go, steps.go). It stores nothing itself, so an interrupted recovery is run again.
+// its steps (execute.go, steps.go). Nodes whose data directories are refused join anew before that
+// (refused.go). The recovery stores nothing itself, so an interrupted recovery is run again.
 package recovery
 
 import (
@@ -33,6 +34,11 @@ type Config struct {
 	Replicas *partition.Manager
 	Shards   *coordinator.Host
 	Founders []int32 // the nodes in the settings
+	// Addresses and Dialer reach the other nodes without a link, see refused.go.
+	Addresses func() map[raft.NodeID][]string
+	Dialer    peer.Dialer
+	Cluster   func() string // the id of this node's cluster; empty if it is unknown
+	Rejoin    func()        // makes this node start again as a joiner
 	// Opened is closed when the broker is registered, and has opened its replicas.
 	Opened       <-chan struct{}
 	Disk         func() nodestate.Condition
@@ -75,11 +81,29 @@ func unwrapped[Q, A any](
 }
 
 // Ask sends the command to the peer port at an address. The caller speaks as the node from.
+//
+// If the command has made nodes start again, Ask repeats it until they answer. The node at the address may
+// be one of them.
 func Ask(
 	ctx context.Context, d peer.Dialer, address string, from raft.NodeID, q recoveryplan.Request,
-) (recoveryplan.Plan, error) {
-	a, err := peer.CallAddress(ctx, d, address, from, commandService, message[recoveryplan.Request]{q})
-	return a.value, err
+) (plan recoveryplan.Plan, err error) {
+	ask := func() error {
+		a, err := peer.CallAddress(ctx, d, address, from, commandService, message[recoveryplan.Request]{q})
+		plan = a.value
+		return err
+	}
+	if err := ask(); err != nil || !q.Execute || plan.Executed {
+		return plan, err
+	}
+	refused := plan.Refused
+	err = settle(ctx, func() error {
+		if err := ask(); err != nil || plan.Executed {
+			return err
+		}
+		return fmt.Errorf("node %d does not start again as a joiner: see its log", plan.Refused[0])
+	})
+	plan.Refused = refused
+	return plan, err
 }
 
 // call lets one node take a step.

@@ -92,6 +92,9 @@ func (s *survey) plan(empty bool) *plan {
 		if p.term = max(p.term, r.Metadata.Term, r.Directory.Term); r.Directory.Joining {
 			p.Joiners = append(p.Joiners, int32(id))
 		}
+		if r.Directory.Refused {
+			p.Refused = append(p.Refused, int32(id))
+		}
 		for _, remains := range r.Replicas {
 			if byGroup[remains.Group] == nil {
 				byGroup[remains.Group] = replicas{}

@@ -16,8 +16,10 @@ import (
 
 // step is an order to one node. Exactly one field is set.
 type step struct {
-	Ping    bool     `json:"ping,omitempty"`
-	Survey  bool     `json:"survey,omitempty"`
+	Ping   bool `json:"ping,omitempty"`
+	Survey bool `json:"survey,omitempty"`
+	// Rejoin has the id of a refused data directory that is to join anew.
+	Rejoin  uint64   `json:"rejoin,omitempty"`
 	ShutOut *shutOut `json:"shut_out,omitempty"`
 	Change  *change  `json:"change,omitempty"`
 	// Open waits until the node has opened its replicas for this version of the metadata.
@@ -60,6 +62,8 @@ func (n *node) serveStep(ctx context.Context, s step) (r result, err error) {
 	case s.Ping:
 	case s.Survey:
 		r.Report, err = n.report()
+	case s.Rejoin != 0:
+		n.rejoin(s.Rejoin)
 	case s.ShutOut != nil:
 		err = n.Host.ShutOut(s.ShutOut.Cluster, s.ShutOut.Except, s.ShutOut.Term, s.ShutOut.Index)
 	case s.Change != nil:

@@ -17,6 +17,8 @@ import (
 
 // report is a node's account of its data.
 type report struct {
+	Node      raft.NodeID          `json:"node"`
+	Cluster   string               `json:"cluster,omitempty"`
 	Directory raft.Directory       `json:"directory"`
 	Metadata  raft.Standing        `json:"metadata"`
 	Image     []byte               `json:"image"` // after the last entry of its metadata
@@ -24,6 +26,8 @@ type report struct {
 	Timeline  int                  `json:"timeline"`
 	// Hears has the nodes that it is connected to.
 	Hears []raft.NodeID `json:"hears"`
+
+	address string // at which the node has answered without a link; else empty
 }
 
 func (n *node) report() (*report, error) {
@@ -32,19 +36,27 @@ func (n *node) report() (*report, error) {
 		return nil, fmt.Errorf("%s: repair it, or stop that node and name it as lost", problem)
 	}
 	r := &report{Directory: n.Host.Directory(), Metadata: n.Metadata.Standing(), Timeline: n.Timeline()}
+	if r.Node, r.Cluster = n.Host.Node(), n.Cluster(); r.Directory.Refused && r.Directory.Forked {
+		r.Metadata = raft.Standing{Term: r.Metadata.Term} // it drops that log when it joins
+	}
 	image, err := n.replay(&r.Metadata)
 	if err != nil {
 		return nil, err
 	}
 	r.Image = image.Snapshot()
 	r.Hears = slices.DeleteFunc(membersOf(image, r), func(id raft.NodeID) bool { return !n.Host.Alive(id) })
-	r.Replicas, err = n.Replicas.Survey()
+	if r.Replicas, err = n.Replicas.Survey(); r.Directory.Refused {
+		r.asJoiner()
+	}
 	return r, err
 }
 
 // replay returns the metadata as it is if all entries of this node's log count as committed.
 func (n *node) replay(own *raft.Standing) (*cluster.Image, error) {
 	machine := cluster.NewMachine()
+	if own.LastIndex == 0 {
+		return machine.Image(), nil
+	}
 	err := n.Metadata.Load(machine, own.LastIndex)
 	return machine.Image(), err
 }
@@ -71,12 +83,16 @@ type survey struct {
 
 func (s *survey) nodes() []raft.NodeID { return slices.Sorted(maps.Keys(s.reports)) }
 
-// survey asks the nodes that this one knows, and then those that the most complete metadata names.
-func (n *node) survey(ctx context.Context) (*survey, error) {
+// survey asks the nodes that this one knows, and then those that the most complete metadata names. lost
+// has the nodes that the operator has named.
+func (n *node) survey(ctx context.Context, lost []int32) (*survey, error) {
 	s, asked := &survey{reports: map[raft.NodeID]*report{}}, map[raft.NodeID]bool{}
 	due, failed := []raft.NodeID{n.Host.Node()}, map[raft.NodeID]error{}
 	for _, id := range n.Founders {
 		due = append(due, raft.NodeID(id))
+	}
+	if n.Host.Refusal() != nil { // its own metadata may not count
+		due = slices.AppendSeq(due, maps.Keys(n.Addresses()))
 	}
 	for slices.ContainsFunc(due, func(id raft.NodeID) bool { return !asked[id] }) {
 		for _, id := range due {
@@ -84,7 +100,11 @@ func (n *node) survey(ctx context.Context) (*survey, error) {
 				continue
 			}
 			asked[id] = true
-			if r, err := n.reportOf(ctx, id); err == nil {
+			r, err := n.reportOf(ctx, id)
+			if errors.Is(err, raft.ErrUnreachable) {
+				r, err = n.reportWithoutLink(ctx, id, s.image, slices.Contains(lost, int32(id)))
+			}
+			if err == nil {
 				s.reports[id] = r
 			} else if !errors.Is(err, raft.ErrUnreachable) {
 				failed[id] = err
@@ -122,6 +142,11 @@ func (n *node) reportOf(ctx context.Context, id raft.NodeID) (*report, error) {
 		return nil, fmt.Errorf("node %d is connected, but hangs: repair it, or stop it and name it as lost", id)
 	}
 	r, err := n.call(ctx, id, step{Survey: true})
+	return reportIn(id, r, err)
+}
+
+// reportIn returns the report in a node's answer to a survey.
+func reportIn(id raft.NodeID, r result, err error) (*report, error) {
 	if remote, ok := errors.AsType[*raft.RemoteError](err); ok {
 		return nil, fmt.Errorf("node %d: %s", id, remote.Text)
 	}
@@ -153,9 +178,14 @@ func (s *survey) checkLost(named []int32) error {
 		switch r := s.reports[lost]; {
 		case r != nil && !r.Directory.Joining:
 			return fmt.Errorf("node %d answers, and has its data: leave it out, or stop it for good", id)
+		case r != nil && r.Directory.Refused:
+			return fmt.Errorf("node %d is named as lost: run the command at a node that has survived", id)
 		case r == nil && !slices.Contains(s.silent, lost) && !s.image.Unregistered[lost]:
 			return fmt.Errorf("the cluster has no node %d", id)
 		}
+	}
+	if err := s.checkRefused(); err != nil {
+		return err
 	}
 	var unnamed []string
 	for _, id := range s.silent {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -29,7 +30,7 @@ func printPlan(w io.Writer, p *recoveryplan.Plan) {
 		fmt.Fprintf(w, "%s would stay without a leader: %s\n", human.Plural(stranded, "partition"), strandedHint)
 	}
 	switch {
-	case p.HasWork():
+	case p.HasWork(), len(p.Refused) > 0:
 		printEffects(w, p)
 	case stranded == 0:
 		fmt.Fprintln(w, "nothing to recover: the metadata and all partitions have a majority")
@@ -37,17 +38,25 @@ func printPlan(w io.Writer, p *recoveryplan.Plan) {
 }
 
 func printEffects(w io.Writer, p *recoveryplan.Plan) {
-	if len(p.Lost) > 0 {
-		fmt.Fprintf(w, "the data directory of node %s is refused for good\n", nodeList(p.Lost))
+	if len(p.Lost) > 0 && p.HasWork() {
+		fmt.Fprintf(w, "the data directory of node %s is refused from then on\n", nodeList(p.Lost))
 	}
-	if len(p.Joiners) > 0 {
-		fmt.Fprintf(w, "node %s joins with the data that it has now, and its other directories are refused for good\n",
-			cli.NodeList(p.Joiners))
+	joiners := slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Joiners, p.Refused))))
+	if len(joiners) > 0 {
+		fmt.Fprintf(w, "node %s joins with the data that it has now, and its other directories are refused\n",
+			cli.NodeList(joiners))
 	}
-	if p.Archive {
+	if p.Archive && p.HasWork() {
 		fmt.Fprintln(w, "the archive goes on in a new timeline; a backup in the old one may have the missing records")
 	}
-	if !p.Executed {
+	switch {
+	case !p.HasWork() && !p.Executed:
+		fmt.Fprintln(w, "this is only the plan: the other nodes will rebuild its replicas if you add --execute")
+		return
+	case !p.HasWork():
+		fmt.Fprintln(w, "the other nodes rebuild its replicas: `balsa cluster status` shows when they are done")
+		return
+	case !p.Executed:
 		fmt.Fprintln(w, "this is only the plan: stop the clients of these partitions, and add --execute")
 		return
 	}

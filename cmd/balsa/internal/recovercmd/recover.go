@@ -37,12 +37,13 @@ type Cmd struct {
 
 // Help is shown below the flags.
 func (c *Cmd) Help() string {
-	return `Use it only if a majority of the disks is lost for good: acknowledged records may be lost.
-Start all nodes that have survived, and run it on one of their machines:
+	return `Use it if a majority of the disks is lost for good, or if a node waits because the cluster refuses its
+data directory. Acknowledged records may be lost. Start all nodes that have survived, and run it on one of
+their machines, with the ids of the lost nodes:
   balsa cluster recover 2 3 --peer 10.0.0.1:9192
-It shows the plan. With --execute, each partition without a majority goes on from its most complete
-replica, and the lost disks are refused for good. It reads the server's BALSA_ environment variables, such
-as BALSA_PEER_TLS_CERT. See docs/cluster.md#recover-from-a-lost-majority.`
+It shows the plan. With --execute, waiting nodes join with the data that they have, each partition without
+a majority goes on from its most complete replica, and the lost disks are refused. It reads the server's
+BALSA_ environment variables, such as BALSA_PEER_TLS_CERT. See docs/cluster.md#recover-from-a-lost-majority.`
 }
 
 // Run shows the plan, and carries it out with --execute.

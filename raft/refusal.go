@@ -1,0 +1,209 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// A node stays out of its cluster while a peer objects to its data directory. Objections are never stored,
+// and each ends when its author no longer makes it. So a mistake that is undone leaves no trace
+// (docs/internals/adr/0037-directories.md).
+
+var (
+	// ErrReplaced means that a node has joined the cluster with another data directory, or that an
+	// operator has declared it lost.
+	ErrReplaced = errors.New("its data directory was replaced by another")
+	// ErrForgot means that a data directory lacks entries or votes that its node has stored before. It is an
+	// older copy, or it is empty and the node has started as a founder.
+	ErrForgot = errors.New("its data directory is older than the cluster remembers it")
+
+	errForked          = errors.New("it belongs to a copy of this cluster, which has gone on separately")
+	errRefusedByOthers = errors.New("another node refuses its data directory")
+)
+
+// isRefusal reports whether an error says that a node must stay out of the cluster.
+func isRefusal(err error) bool {
+	return errors.Is(err, ErrReplaced) || errors.Is(err, ErrForgot) || errors.Is(err, errForked) ||
+		errors.Is(err, errRefusedByOthers)
+}
+
+// objection is a peer's evidence against this node's directory. It proves nothing if the directory turns
+// out to be a joiner, because then it concerns the previous one.
+type objection struct {
+	self    clusterNode // this node, in the peer's cluster
+	process uint64      // of the peer
+	entry   rosterEntry // names another directory for this node; may be zero
+	stamp   stamp       // is not covered by this node's own; may be zero
+	forked  bool        // this directory has gone on since it parted from the one with that stamp
+}
+
+// refusal is the result of the objections.
+type refusal struct {
+	err    error
+	forked bool // see Directory.Forked
+}
+
+// judge returns the refusal that follows from an objection, or nil. own is this node's roster, and cluster
+// the id of its cluster.
+func (o objection) judge(own *roster, cluster string) *refusal {
+	replaced := o.entry.replaces(own.joined[o.self])
+	switch {
+	case own.state != directoryMember, cluster != "" && cluster != o.self.cluster:
+		return nil
+	case replaced && cluster == o.self.cluster:
+		return &refusal{own.withEntries(rosterEntries{o.self: o.entry}).check(o.self, own), true}
+	case replaced, own.isCurrent(o.self, o.stamp): // a directory without a cluster is new, and not a replaced one
+		return &refusal{fmt.Errorf("node %d: %w", o.self.node, ErrForgot), o.forked}
+	}
+	return nil
+}
+
+// objections has the latest objection of each peer.
+type objections struct {
+	verdict atomic.Pointer[refusal] // nil: the directory is accepted
+	sick    atomic.Bool             // see Host.Withdraw
+
+	mu               sync.Mutex // guards the fields below, and changes of verdict and Host.withdrawn
+	by               map[NodeID]objection
+	replaced, forgot chan struct{} // see Host.Replaced and Host.Forgot
+}
+
+func (h *Host) openObjections() {
+	o := &h.objections
+	o.by, o.replaced, o.forgot = map[NodeID]objection{}, make(chan struct{}), make(chan struct{})
+	h.weighObjections()
+}
+
+// examine returns a peer's evidence against this node's directory, which is usually none. It returns an
+// error instead if the peer deserves no belief, because its own directory is refused or is a copy.
+func (h *Host) examine(peer clusterNode, theirs rosterFrame) (objection, error) {
+	own, self := h.roster.current.Load(), clusterNode{peer.cluster, h.node}
+	merged := own.withEntries(theirs.joined)
+	if err := merged.check(peer, theirs.roster); err != nil {
+		return objection{}, err
+	}
+	s := &h.stamps
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// Within a run the peer must judge by itself, because its messages can overtake each other.
+	was, is := s.known[peer], theirs.stamps.own
+	if merged.isCurrent(peer, was) && is.id != 0 && is.run != was.run && !is.covers(was) {
+		return objection{}, fmt.Errorf("node %d: %w", peer.node, ErrForgot)
+	}
+	// A node that has joined a copy of the cluster has a new directory, so only its stamps of others give it away.
+	for n, one := range theirs.stamps.known {
+		if merged != own && merged.isCurrent(n, one) && one.forks(s.of(n, self)) {
+			return objection{}, fmt.Errorf("node %d: %w", peer.node, errForked)
+		}
+	}
+	said := objection{self: self}
+	if e := theirs.joined[self]; e.id != own.id {
+		said.entry = e
+	}
+	if told := theirs.stamps.known[self]; merged.isCurrent(self, told) && !s.own.covers(told) {
+		said.stamp, said.forked = told, !told.covers(s.own.lastConfirmed())
+	}
+	return said, nil
+}
+
+// hear records the result of examine. member says that the peer's directory belongs to a cluster.
+//
+// A peer that falls silent takes nothing back: this node and a lagging one could then elect a leader. Only
+// another process of that peer can, and only with data. So an empty disk does not.
+func (h *Host) hear(from NodeID, said objection, member bool) {
+	o := &h.objections
+	o.mu.Lock()
+	before, objected := o.by[from]
+	objects := said.stamp.id != 0 || said.entry.replaces(h.roster.current.Load().joined[said.self])
+	switch {
+	case objects:
+		o.by[from] = said
+	case member && before.process != said.process:
+		delete(o.by, from)
+	}
+	o.mu.Unlock()
+	if objects || objected {
+		h.weighObjections()
+	}
+}
+
+// weighObjections computes Host.Refusal. A node that is refused withdraws its replicas, and drops its links.
+func (h *Host) weighObjections() {
+	if h.updateRefusal() {
+		h.mu.Lock()
+		peers := slices.Collect(maps.Values(h.peers))
+		h.mu.Unlock()
+		for _, p := range peers {
+			if s := p.current(); s != nil {
+				s.conns[classControl].close()
+			}
+		}
+	}
+}
+
+// updateRefusal reports whether a refusal has begun.
+func (h *Host) updateRefusal() bool {
+	o := &h.objections
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var verdict *refusal
+	if err := h.roster.checkSelf(); err != nil { // it was overtaken while it joined
+		verdict = &refusal{err, true}
+	}
+	for _, from := range slices.Sorted(maps.Keys(o.by)) {
+		r := o.by[from].judge(h.roster.current.Load(), h.cluster())
+		if r != nil && (verdict == nil || !verdict.forked) {
+			verdict = r
+		}
+	}
+	before := o.verdict.Swap(verdict)
+	h.withdrawn.Store(verdict != nil || o.sick.Load())
+	switch {
+	case verdict == nil:
+	case errors.Is(verdict.err, ErrReplaced):
+		closeOnce(o.replaced)
+	default:
+		closeOnce(o.forgot)
+	}
+	return before == nil && verdict != nil
+}
+
+// Refusal returns the reason why the cluster refuses this node's data directory at present, or nil. It wraps
+// ErrReplaced or ErrForgot. Meanwhile the node has no links, and its replicas neither lead nor vote. To give
+// the directory's state up, close the host and call Rejoin.
+func (h *Host) Refusal() error {
+	if r := h.objections.verdict.Load(); r != nil {
+		return r.err
+	}
+	return nil
+}
+
+// refusalNews is how long a refused peer counts as such. One that still runs calls again sooner.
+const refusalNews = dialTimeout + 2*redialMax
+
+// RefusedPeers returns the nodes that run, but with a data directory that the cluster refuses.
+func (h *Host) RefusedPeers() (nodes []NodeID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for node, p := range h.peers {
+		if p.refused.isSet() && !p.refused.longAgo(refusalNews) && !p.beats.alive() {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
+// Replaced returns a channel that is closed when Refusal first wraps ErrReplaced.
+//
+// Deprecated: use Refusal, which also shows when the refusal ends.
+func (h *Host) Replaced() <-chan struct{} { return h.objections.replaced }
+
+// Forgot returns a channel that is closed when Refusal first wraps ErrForgot.
+//
+// Deprecated: use Refusal, which also shows when the refusal ends.
+func (h *Host) Forgot() <-chan struct{} { return h.objections.forgot }
