@@ -7,6 +7,8 @@ x-node: &node
   restart: unless-stopped
   environment:
     BALSA_ADMIN_LISTEN: ":9292"
+    # Each node always has its volume here. So an empty one is a lost one, which the other nodes rebuild.
+    BALSA_JOIN_IF_EMPTY: "true"
   # A node first hands its partitions over.
   stop_grace_period: 90s
   ulimits:

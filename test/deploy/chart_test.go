@@ -96,6 +96,18 @@ func render(t *testing.T, values string) map[string][]object {
 	return objects
 }
 
+func TestChartRebuildsOnlyALostVolume(t *testing.T) {
+	for values, want := range map[string]bool{
+		"{}": true, "{settings: null, env: null}": true, "{settings: {data-dir: /data}}": false,
+		"{env: [{name: BALSA_DATA_DIR, value: /data}]}": false, "{settings: {join-if-empty: false}}": false,
+	} {
+		env := fmt.Sprint(render(t, values)["StatefulSet"][0].Spec.Template.Spec.Containers[0].Env)
+		if strings.Contains(env, "BALSA_JOIN_IF_EMPTY") != want {
+			t.Errorf("%s: the variables are %s", values, env)
+		}
+	}
+}
+
 func TestChartRestartsOneSet(t *testing.T) {
 	for values, want := range map[string]string{
 		"{}":                           "[balsa]",

@@ -81,6 +81,11 @@ env:
   valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
 - name: BALSA_JOIN_TOKEN
   valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-join, key: token, optional: true}}
+{{- /* A pod cannot start without its volume, so an empty data directory is a lost one. That does not hold for a
+directory that the values have chosen. */}}
+{{- if not (regexMatch "\"(data-dir|join-if-empty)\":|\"BALSA_(DATA_DIR|JOIN_IF_EMPTY)\"" (toJson (list .Values.settings .Values.env))) }}
+- {name: BALSA_JOIN_IF_EMPTY, value: "true"}
+{{- end }}
 {{- with .Values.env }}
 {{- toYaml . | nindent 0 }}
 {{- end }}
