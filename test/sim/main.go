@@ -52,6 +52,7 @@ type flags struct {
 	all, cases, race bool
 	archive, rules   bool
 	outages, distant bool
+	mistakes         bool
 	real             string
 	scale            bool
 	nodes            string
@@ -74,6 +75,7 @@ func main() {
 	flag.IntVar(&f.replicas, "replicas", 300, "replicas on each node, for -scale")
 	flag.BoolVar(&f.archive, "archive", false, "leave out the seeds whose plans have no archive")
 	flag.BoolVar(&f.outages, "outages", false, "leave out the seeds without a hung disk, a rollback or a recovery")
+	flag.BoolVar(&f.mistakes, "mistakes", false, "leave out the seeds in which no operator undoes a mistake")
 	flag.BoolVar(&f.distant, "distant", false, "leave out the seeds whose nodes are near each other")
 	flag.BoolVar(&f.rules, "rules", false, "leave out the seeds whose plans have no queue with limits, priorities or other rules")
 	flag.StringVar(&s.with, "with", "", "run only the workloads with one of these `options` or kinds, as in sqs,fifo")
@@ -168,10 +170,10 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	case f.seed == 0:
 		count := cmp.Or(f.count, 300)
 		fmt.Printf("%d seeds from %d on\n", count, f.first)
-		if f.archive || f.rules || f.outages || f.distant {
+		if f.archive || f.rules || f.outages || f.distant || f.mistakes {
 			unwanted := func(p *plan.Plan) bool {
 				return f.archive && p.Archive == nil || f.rules && !p.HasRules() || f.outages && !p.HasOutage() ||
-					f.distant && p.Settings.Distance == 0
+					f.distant && p.Settings.Distance == 0 || f.mistakes && !p.HasMistake()
 			}
 			wanted := slices.DeleteFunc(slices.Collect(seeds(f.first, count, f.race)), unwanted)
 			return s.only(slices.Values(wanted)), nil

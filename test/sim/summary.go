@@ -38,7 +38,7 @@ const enoughRuns = 300
 // moments at which no step was taken, and the goals that were never reached.
 func (s *summary) uncovered() (missing []string) {
 	faults := slices.Concat(plan.Faults(), plan.StoreFaults(), plan.StoreLosses())
-	missing = append(missing, "recovery: metadata", "rollback: noticed")
+	missing = append(missing, "recovery: metadata", "rollback: noticed", "rollback: of all nodes in turn")
 	for _, k := range append(faults, plan.StoryFaults()...) {
 		missing = append(missing, "fault: "+string(k))
 	}

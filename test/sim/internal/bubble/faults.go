@@ -88,8 +88,9 @@ func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
 		}
 		n.disk.Wipe()
 		n.boots.Add(1)
-		n.comeBack(s.Value)
-		return then(true, release)
+		return then(true, release, n.comeBack(s))
+	case plan.WrongDirectory, plan.OlderDirectory:
+		return n.goAstray(s.Kind)
 	case plan.TakeImage:
 		w.whileStill(func() { n.image.Store(n.copyDisk("image")) })
 		return then(true)

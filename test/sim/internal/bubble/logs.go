@@ -33,6 +33,8 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	switch r.Message {
 	case "using the archive":
 		h.in.leased.Store(true)
+	case "the cluster refuses the data directory":
+		h.in.refused.Store(true)
 	case "a replica has damaged records": // no simulated fault does that
 		h.node.world.Violate(check.Changed, "%s: %s", h.in.name, &line)
 	}

@@ -35,13 +35,14 @@ type machine struct {
 // instance is one process of a machine.
 type instance struct {
 	process.Process
-	name   string
-	began  time.Duration
-	host   *network.Host
-	stop   context.CancelCauseFunc
-	asked  atomic.Bool // to stop
-	killed atomic.Bool
-	leased atomic.Bool // it has begun to use the archive; after a crash it first waits for its lease
+	name    string
+	began   time.Duration
+	host    *network.Host
+	stop    context.CancelCauseFunc
+	asked   atomic.Bool // to stop
+	killed  atomic.Bool
+	refused atomic.Bool // it has said that the cluster refuses its data directory
+	leased  atomic.Bool // it has begun to use the archive; after a crash it first waits for its lease
 	// detach leaves the disk to the next process. Nil: the machine has none.
 	detach func(powerCut bool)
 }

@@ -31,12 +31,14 @@ const restartDelay = time.Second
 // node is a machine that runs a broker.
 type node struct {
 	machine
-	id      int32
-	disk    *disk.Disk
-	harm    harm
-	joins   atomic.Bool  // it is started with --join
-	boots   atomic.Int32 // of the machine, after the first
-	serving atomic.Pointer[broker]
+	id    int32
+	disk  *disk.Disk
+	harm  harm
+	joins atomic.Bool // it is started with --join
+	// astray is set while the node has a wrong data directory, and waits while a lost one needs consent.
+	astray, waits atomic.Bool
+	boots         atomic.Int32 // of the machine, after the first
+	serving       atomic.Pointer[broker]
 
 	replaced atomic.Pointer[node]      // the machine before the last lost disk; may be nil
 	image    atomic.Pointer[disk.Disk] // of plan.TakeImage; may be nil
@@ -95,6 +97,9 @@ func (n *node) config(dir string) config.Config {
 	if int(n.id) > n.world.plan.Founders() || n.world.plan.Grown {
 		c.Peers, c.PeerListen = nil, peerAddress(n.id)
 	}
+	if n.astray.Load() { // see goAstray
+		c.Listen, c.SQSListen, c.AMQPListen = address(n.id, strayPort), "", ""
+	}
 	if n.joins.Load() {
 		c.Join = strings.Join(others, ",")
 	}
@@ -150,6 +155,7 @@ func (n *node) ended(in *instance) bool {
 	}
 	w.Note("%s has ended: %v", in.name, b.err)
 	switch diskFaults := w.hasDiskFaults(); {
+	case n.astray.Load(), n.waits.Load() && !errors.Is(b.err, raft.ErrForgot): // it may refuse its directory
 	case errors.Is(b.err, raft.ErrForgot) && n.harm.lostData.Load():
 		w.Cover("rollback", "noticed")
 	case errors.Is(b.err, raft.ErrForgot), !in.asked.Load() && !diskFaults:
@@ -165,9 +171,9 @@ func (n *node) ended(in *instance) bool {
 	return n.end(in, false)
 }
 
-// server returns the broker that runs on the node, or nil.
+// server returns the broker that runs on the node's own data, or nil.
 func (n *node) server() *server.Server {
-	if b := n.serving.Load(); b != nil {
+	if b := n.serving.Load(); b != nil && !n.astray.Load() {
 		return b.server.Load()
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"balsa/log/vfs"
 	"balsa/server"
 	"balsa/test/internal/check"
+	"balsa/test/internal/history"
 	"balsa/test/sim/internal/work"
 )
 
@@ -90,13 +91,35 @@ func (c *images) recover(client *work.Client, lost []*node) (planned recoverypla
 	})
 }
 
-// replaceLost starts a lost node with an empty disk. If it was shut out, its old machine must first end.
+// recoverRefused runs `balsa cluster recover --execute` at a node that waits on an older directory, while the
+// clients go on. The others have all the data, so the command must revive no group.
+func (w *World) recoverRefused(n *node) {
+	w.Env.Administer(history.Operator, func(client *work.Client) {
+		on := platform.Platform{FS: vfs.NewMem(), Dial: client.Dial()}
+		q := recoveryplan.Request{Execute: true}
+		err := client.Await("let the older directory join", func(context.Context) error {
+			done, err := server.RecoverOn(client.Ctx, on, n.config(""), peerAddress(n.id), q)
+			if w.Note("the recovery has ended with %v: %+v", err, done); err == nil && done.HasWork() {
+				w.Violate(check.Lost, "a recovery has revived groups that had a majority: %+v", done)
+			}
+			return err
+		})
+		if w.Cover("recovery", "of an older directory"); err != nil {
+			w.Violate(check.Stuck, "%v", err)
+		}
+	})
+}
+
+// replaceLost starts a lost node with an empty disk. If it was shut out, its old machine must first refuse to serve.
 func (c *images) replaceLost(n *node, shutOut bool) error {
 	if shutOut {
 		c.keepOldMachine(n)
 		old := n.replaced.Load()
-		if old.start(); !eventually(func() bool { return old.process() == nil }) {
-			return fmt.Errorf("the lost node %d keeps running", n.id)
+		old.start()
+		in := old.process()
+		stays := eventually(in.refused.Load) && !old.serving.Load().ready()
+		if old.end(in, false); !stays {
+			return fmt.Errorf("the lost node %d does not stay out", n.id)
 		}
 	}
 	n.disk.Wipe()

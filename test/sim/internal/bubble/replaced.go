@@ -1,10 +1,9 @@
 package bubble
 
 import (
-	"errors"
 	"fmt"
+	"time"
 
-	"balsa/raft"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/disk"
 	"balsa/test/sim/internal/plan"
@@ -27,13 +26,25 @@ func (n *node) copyDisk(name string) *disk.Disk {
 	return copied
 }
 
-// comeBack prepares the start of a node whose disk was wiped. how is the value of plan.LoseDisk.
-func (n *node) comeBack(how int64) {
-	switch image := n.image.Load(); {
-	case how == plan.FromImage && image != nil:
+// comeBack prepares the start of a node whose disk was wiped by a plan.LoseDisk. consent returns when the operator
+// has allowed its rebuild.
+func (n *node) comeBack(s plan.Step) (consent func()) {
+	image := n.image.Load()
+	fromImage := s.Value == plan.FromImage && image != nil
+	if fromImage {
 		n.world.must(image.CopyTo(n.disk))
-	case how != plan.WithoutJoin || n.world.plan.Grown: // the founder of a grown cluster knows no peers
+	} else if s.Value != plan.WithoutJoin || n.world.plan.Grown { // the founder of a grown cluster knows no peers
 		n.joins.Store(true)
+		return func() {}
+	}
+	n.waits.Store(true)
+	return func() {
+		defer n.waits.Store(false)
+		if time.Sleep(plan.ConsentDelay); fromImage && (n.joins.Load() || s.Seed%2 == 0) {
+			n.world.recoverRefused(n)
+			return
+		}
+		n.restartWith(func() { n.joins.Store(true) })
 	}
 }
 
@@ -50,13 +61,10 @@ func (w *World) bootOldMachine(n *node) healer {
 	return then(true, func() { old.end(old.process(), false) }, release)
 }
 
-// endedAsReplaced handles the end of an old machine's broker, which does not start again.
+// endedAsReplaced handles the end of an old machine's broker, which should have waited.
 func (n *node) endedAsReplaced(in *instance) bool {
 	if b := n.serving.Load(); b != nil && b.instance == in {
-		n.world.Note("%s has ended: %v", in.name, b.err)
-		if !errors.Is(b.err, raft.ErrReplaced) {
-			n.world.Violate(check.Crash, "%s has ended without saying that it was replaced: %v", in.name, b.err)
-		}
+		n.world.Violate(check.Crash, "%s has ended by itself: %v", in.name, b.err)
 		n.end(in, false)
 	}
 	return false

@@ -94,7 +94,7 @@ func (w *World) Run(ctx context.Context) director.Result {
 		healed = healed && w.haveAccident(ctx, takeImages)
 		stopListening()
 		w.finishArchive(ctx, healed, lost, takeImages)
-	} else if healed {
+	} else if healed = healed && w.revertInTurn(ctx); healed {
 		w.inspect()
 	}
 	if healed && w.plan.RecoverAt > 0 {

@@ -87,6 +87,8 @@ func (d *Director) targets(s plan.Step, actor int32, random *rand.Rand) []int32 
 		return nil
 	case s.Target == plan.AllNodes:
 		return among
+	case s.Target == plan.Numbered:
+		return []int32{int32(s.Value)}
 	case s.Target == plan.Actor && actor != 0:
 		return []int32{actor}
 	case s.Target == plan.LastReplica && len(replicas) > 0:

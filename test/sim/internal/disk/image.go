@@ -17,3 +17,17 @@ func (d *Disk) CopyTo(other *Disk) error {
 	}
 	return os.CopyFS(other.real, os.DirFS(d.real))
 }
+
+// SetAside wipes the disk, and returns a function that brings its present content back. No process may use
+// the disk during either call.
+func (d *Disk) SetAside() (bringBack func()) {
+	d.mu.Lock()
+	mem, folder := d.mem, d.real
+	d.mu.Unlock()
+	d.Wipe()
+	return func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.mem, d.real = mem, folder
+	}
+}

@@ -31,6 +31,7 @@ func New(seed uint64) Plan {
 	g.archive()
 	g.accident()
 	g.outages()
+	g.mistakes()
 	return g.finished()
 }
 

@@ -90,8 +90,16 @@ const (
 	HangDisk  StepKind = "hung disk"
 )
 
+// The mistakes of an operator, which are undone after Step.For. They destroy no data. Only stories have them.
+const (
+	WrongDirectory StepKind = "wrong data directory" // an empty one
+	OlderDirectory StepKind = "older data directory" // that of the last TakeImage
+)
+
 // StoryFaults lists the faults that only stories have.
-func StoryFaults() []StepKind { return []StepKind{StallAppends, OldMachine, TakeImage, HangDisk} }
+func StoryFaults() []StepKind {
+	return []StepKind{StallAppends, OldMachine, TakeImage, HangDisk, WrongDirectory, OlderDirectory}
+}
 
 // The faults of the archive's store, as some nodes see it. A comment names the meaning of
 // Step.Value.
@@ -185,6 +193,7 @@ const (
 
 	FirstReplica  Target = "the first replica" // the one with the lowest id
 	SecondReplica Target = "the second replica"
+	Numbered      Target = "node" // the one whose id is Step.Value
 )
 
 // Moment is a state of a node in which a fault does the most harm.

@@ -9,9 +9,12 @@ import (
 // The values of a LoseDisk step say how the node comes back.
 const (
 	WithJoin    = iota // on an empty disk
-	WithoutJoin        // likewise
-	FromImage          // on the disk of the last TakeImage, without --join
+	WithoutJoin        // likewise, and the operator consents to its rebuild only after ConsentDelay
+	FromImage          // the same, on the disk of the last TakeImage
 )
+
+// ConsentDelay is how long a node that has forgotten its data waits for an operator.
+const ConsentDelay = 7 * time.Second
 
 // outages adds a story about a sick or forgetful machine to one plan in five. It has random numbers of its
 // own.
@@ -30,12 +33,14 @@ func (g *generator) outages() {
 }
 
 // HasOutage reports whether the plan has one of these stories.
-func (p *Plan) HasOutage() bool { return p.Has(TakeImage) || p.Has(HangDisk) || p.RecoverAt > 0 }
+func (p *Plan) HasOutage() bool {
+	return p.Has(TakeImage) && p.Has(LoseDisk) || p.Has(HangDisk) || p.RecoverAt > 0
+}
 
 // ClientFailover is the time within which clients leave a node whose disk hangs.
 const ClientFailover = 20 * time.Second
 
-// forgetfulMachine lets a node come back with an old image or an empty disk, and without --join. One replica
+// forgetfulMachine lets a node come back with an old image or an empty disk, at first without --join. One replica
 // has missed some entries by then, and the other one fails. All nodes must hear of writes after the image,
 // so nothing disturbs the first seconds.
 func (g *generator) forgetfulMachine() {

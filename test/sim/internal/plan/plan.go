@@ -34,6 +34,8 @@ type Plan struct {
 
 	// RecoverAt is the time of the load at which images are taken for a recovery. 0: there is none.
 	RecoverAt time.Duration `json:",omitempty"`
+	// RevertGap is the time between two nodes when all are reverted to snapshots after the run. 0: they are not.
+	RevertGap time.Duration `json:",omitempty"`
 }
 
 // Settings are those of the machines, the brokers and the topics.
@@ -141,6 +143,8 @@ func (s Step) String() string {
 		text += fmt.Sprintf(", %d %%", s.Value)
 	case LoseDisk:
 		text += []string{WithoutJoin: ", back without --join", FromImage: ", back from its image"}[s.Value]
+	case WrongDirectory, OlderDirectory:
+		text += fmt.Sprintf(", node %d", s.Value)
 	case LoseObjects:
 		text += fmt.Sprintf(", %s", s.Lost)
 	}
@@ -155,6 +159,9 @@ func (p *Plan) String() string {
 	}
 	if p.RecoverAt > 0 {
 		fmt.Fprintf(&b, "  two nodes are lost at %v, and the others recover\n", p.RecoverAt)
+	}
+	if p.RevertGap > 0 {
+		fmt.Fprintf(&b, "  in the end the nodes are reverted to snapshots, %v apart\n", p.RevertGap)
 	}
 	if p.Archive != nil {
 		fmt.Fprintf(&b, "  archive: %+v\n", *p.Archive)
