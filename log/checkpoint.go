@@ -229,6 +229,9 @@ func (l *Log) saveCheckpoint(c Checkpoint, pieces iter.Seq[[]byte], pieceBytes i
 	if l.discarded.Load() {
 		return nil
 	}
+	if active, _, _ := l.activeState(); active.data.replaced() { // the checkpoint would not fit the other file
+		return fmt.Errorf("save checkpoint of %s: %s was replaced by another file", l.dir, active.data.path)
+	}
 	next, err := l.OffsetOf(c.Index + 1)
 	if err != nil {
 		return fmt.Errorf("save checkpoint of %s at %d: %w", l.dir, c.Index, err)
@@ -278,6 +281,7 @@ func (l *Log) newCheckpointFile(c Checkpoint, next Offset, segments []*segment) 
 		}
 		file.segments = append(file.segments, checkpointSegment{s.name, s.baseIndex, size})
 	}
+	l.absent.addTo(file, segments[0])
 	return file, nil
 }
 

@@ -106,6 +106,7 @@ type Log struct {
 	// stopCompaction cancels the running compaction; nil when none is running.
 	stopCompaction context.CancelFunc
 	recovery       Recovery
+	absent         absentSegments // constant after Open
 
 	usesJournal atomic.Bool // the journal has taken the last bytes that it was offered
 	discarded   atomic.Bool // see Discard

@@ -86,7 +86,7 @@ func (l *Log) adopt(r *recovery) {
 	l.nextIndex, l.nextOffset = r.next, r.nextOffset
 	l.prevEpoch, l.epochs = r.prevEpoch, r.epochs
 	l.durable, l.synced = r.next-1, active.size
-	l.recovery = r.stats
+	l.recovery, l.absent = r.stats, absentBefore(r.checkpoint, r.segments[0])
 	for _, s := range r.segments {
 		l.size += s.size
 	}

@@ -56,6 +56,7 @@ func (r *recovery) matchSegments(found []segmentName, indexes map[segmentName]bo
 		return corrupt(known[0].name.dataFile(r.dir), 0, "segment is missing")
 	}
 	for len(known) > 0 && known[0].name != found[0] {
+		delete(r.txns, known[0].name) // it stays, because it cannot be rebuilt if the segment comes back
 		known = known[1:]
 	}
 	if len(known) == 0 {

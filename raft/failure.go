@@ -45,7 +45,7 @@ func (g *Group) callSuccessor() {
 func (g *Group) takeOut(err error) {
 	g.outOnce.Do(func() {
 		g.outReason = err
-		led := g.leadsOthers()
+		led, alone := g.leadsOthers(), g.Votes() && len(g.Voters()) == 1
 		g.disk.refused.set() // it must not lead again while it stops
 		g.logger.Error("replica is out of service until its log can be opened anew", "err", err)
 		g.host.running.Go(func() {
@@ -57,6 +57,9 @@ func (g *Group) takeOut(err error) {
 			}
 			if err := g.Close(); err != nil {
 				g.logger.Error("could not stop the replica", "err", err)
+			}
+			if !alone {
+				g.noteLostFiles()
 			}
 			g.host.events.tell(leadershipNews{group: g, stopped: true})
 		})

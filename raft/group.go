@@ -219,11 +219,11 @@ const transferTimeout = 3 * time.Second
 // failed transfer.
 const transferPoll = 10 * time.Millisecond
 
-// CaughtUp reports whether node has acknowledged nearly all entries, so that it could take over the
+// CaughtUp reports whether node keeps up, and lacks so few entries that it could take over the
 // leadership at once.
 func (g *Group) CaughtUp(node NodeID) bool { return g.trans.caughtUp(node) }
 
-// LagTime returns for how long node has not had all entries of this leader.
+// LagTime returns how long ago this leader had no entry that node lacks now.
 func (g *Group) LagTime(node NodeID) time.Duration { return g.trans.lagTime(node) }
 
 // IsNewTo reports whether node has not answered this leader yet, but still may: the leader was

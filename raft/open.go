@@ -53,8 +53,8 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 	if err := g.joiner.load(stable); err != nil {
 		return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 	}
-	if stable.has(outdatedKey) {
-		return nil, fmt.Errorf("open raft group %s: %w", c.ID, ErrOutdated)
+	if err := checkOutdated(stable, c.Log); err != nil {
+		return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 	}
 	if c.Seeded && !stable.used() {
 		if err := stable.SetUint64(currentTerm, uint64(c.Log.LastEpoch())); err != nil {

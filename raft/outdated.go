@@ -59,25 +59,3 @@ func (d *stableDB) markJoiners(ids []GroupID, outdated bool) error {
 		}
 	})
 }
-
-// Outdate stops a replica whose log has lost files. Host.Open returns ErrOutdated for it from then on,
-// unless it is the only voter: nobody could rebuild that, but its files may be put back.
-func (g *Group) Outdate(reason error) error {
-	if g.ephemeral != nil {
-		return errors.New("an ephemeral replica cannot be rebuilt")
-	}
-	defer g.takeOut(fmt.Errorf("%w: %w", ErrOutdated, reason))
-	if g.Votes() && len(g.Voters()) == 1 {
-		return nil
-	}
-	return g.host.stable.markJoiners([]GroupID{g.id}, true)
-}
-
-// Salvage lets an outdated replica open as a joiner, for Group.Force.
-func (h *Host) Salvage(id GroupID) error {
-	stable, err := h.stable.group(id)
-	if err != nil {
-		return err
-	}
-	return stable.unset(outdatedKey)
-}

@@ -8,9 +8,13 @@ import (
 	"balsa/log"
 )
 
+// MaxLag is how long a follower may lack an entry of its leader and stay in sync, like Kafka's
+// replica.lag.time.max.ms.
+const MaxLag = 5 * time.Second
+
 const (
-	// transferLag is how many entries a follower may lack and still count as caught up. A busy leader
-	// always has some in flight.
+	// transferLag is how many entries a follower may lack when it takes over the leadership, because
+	// proposals wait meanwhile. A busy leader always has some in flight.
 	transferLag = 1024
 	// firstAnswer is how long the followers of a new leader may take to answer its first append. They
 	// usually need milliseconds.
@@ -37,28 +41,82 @@ func (c *catchUp) acked(s *session, last, end uint64) {
 	c.done = c.done || last >= min(c.goal, end)
 }
 
-// caughtUp reports whether node has acknowledged nearly everything over the present link.
-func (t *groupTransport) caughtUp(node NodeID) bool {
-	_, _, ok := t.caughtUpAs(node)
-	return ok
+// lag measures how far a follower is behind in time. A busy follower may never have the leader's last
+// entry, so it is compared with the end that the leader's log had at an earlier moment.
+type lag struct {
+	hadAllOf time.Time // the follower has all entries that the leader had at this time
+	goal     uint64    // the leader's last entry at goalAt
+	goalAt   time.Time
+	complete bool // the follower had all entries at the last call of observe
 }
 
-// caughtUpAs is caughtUp. It also returns the incarnation of the process that acknowledged, and the
-// term of its last entry.
-func (t *groupTransport) caughtUpAs(node NodeID) (incarnation, term uint64, ok bool) {
+// observe notes that the follower has all entries up to match, while the leader's log ends at end.
+func (l *lag) observe(match, end uint64, now time.Time) {
+	switch l.goal = min(l.goal, end); {
+	case l.complete || match >= end:
+		l.hadAllOf = now
+	case match >= l.goal:
+		l.hadAllOf = l.goalAt
+	default:
+		return
+	}
+	l.goal, l.goalAt, l.complete = end, now, match >= end
+}
+
+// match returns the last entry that the follower is known to have. The caller holds t.mu.
+func (f *followerState) match() uint64 {
+	if !f.acked {
+		return 0
+	}
+	return f.prevIndex
+}
+
+// lagTime returns the age of the latest state of the leader's log that the follower is known to have. It
+// counts from when the leader began to send entries at the earliest. The caller holds t.mu.
+func (f *followerState) lagTime(end uint64) time.Duration {
+	now := time.Now()
+	f.lag.observe(f.match(), end, now)
+	at := f.lag.hadAllOf
+	if f.lag.complete {
+		at = f.lastContact() // an idle group sends only heartbeats
+	}
+	return min(now.Sub(at), now.Sub(f.begunAt))
+}
+
+// syncState is a follower as its leader sees it.
+type syncState struct {
+	inSync      bool   // it has caught up over the present link, and lags by MaxLag at most
+	lacks       uint64 // entries
+	incarnation uint64 // of the process that has acknowledged
+	term        uint64 // of its last entry
+}
+
+func (t *groupTransport) syncStateOf(node NodeID) syncState {
 	p := t.host.peer(node)
 	if p == nil {
-		return 0, 0, false
+		return syncState{}
 	}
 	s := p.current()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.follower(node)
 	if s == nil || !f.acked || f.ackSession != s {
-		return 0, 0, false
+		return syncState{}
 	}
-	return s.incarnation, f.prevTerm, f.catchUp.done && f.prevIndex+transferLag >= t.lastIndex()
+	end := t.lastIndex()
+	lacks := end - min(f.prevIndex, end)
+	return syncState{f.catchUp.done && (lacks == 0 || f.lagTime(end) <= MaxLag), lacks, s.incarnation, f.prevTerm}
 }
+
+// caughtUp is Group.CaughtUp.
+func (t *groupTransport) caughtUp(node NodeID) bool {
+	s := t.syncStateOf(node)
+	return s.inSync && s.lacks <= transferLag
+}
+
+// KeepsUp reports whether node has caught up over its present link, and has all entries that this leader
+// had MaxLag ago.
+func (g *Group) KeepsUp(node NodeID) bool { return g.trans.syncStateOf(node).inSync }
 
 // InSync reports whether this replica leads in an epoch, and knows that one process of node has
 // caught up and votes. incarnation names the process, see Host.Incarnation. The process then has all
@@ -77,8 +135,8 @@ func (g *Group) InSync(epoch log.Epoch, node NodeID, incarnation uint64) bool {
 	}
 	// The follower may have caught up when this replica led before. An entry of this term shows
 	// that it also has the entries of the leaders in between.
-	process, term, ok := g.trans.caughtUpAs(node)
-	return ok && process == incarnation && term == uint64(epoch)
+	s := g.trans.syncStateOf(node)
+	return s.inSync && s.incarnation == incarnation && s.term == uint64(epoch)
 }
 
 // isNewTo is Group.IsNewTo for the leader of a term.
@@ -89,16 +147,11 @@ func (t *groupTransport) isNewTo(node NodeID, term uint64) bool {
 	return f.term < term && (f.beatTerm.Load() < term || time.Since(f.begunAt) < firstAnswer)
 }
 
-// lagTime returns the time since node last had all entries, or since the leader began to send them.
+// lagTime is Group.LagTime.
 func (t *groupTransport) lagTime(node NodeID) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := t.follower(node)
-	at := f.caughtUpAt
-	if f.acked && f.prevIndex >= t.lastIndex() {
-		at = f.lastContact() // an idle group sends only heartbeats
-	}
-	return min(time.Since(at), time.Since(f.begunAt))
+	return t.follower(node).lagTime(t.lastIndex())
 }
 
 // describe fills in the follower's state.
@@ -113,7 +166,7 @@ func (t *groupTransport) describe(into *Progress, last uint64, now time.Time) {
 	if f.acked {
 		into.Match = log.Index(f.prevIndex)
 	}
-	into.LastContact, into.LastCaughtUp = f.lastContact(), f.caughtUpAt
+	into.LastContact, into.LastCaughtUp = f.lastContact(), f.lag.hadAllOf
 	if f.acked && s != nil && f.ackSession == s && f.prevIndex >= last {
 		into.LastContact, into.LastCaughtUp = now, now
 	}

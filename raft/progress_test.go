@@ -21,6 +21,52 @@ func TestFollowerOfShorterLogCatchesUp(t *testing.T) {
 	}
 }
 
+func TestLag(t *testing.T) {
+	for name, c := range map[string]struct {
+		step   func(second uint64) (match, end uint64)
+		inSync bool
+	}{
+		"idle":                     {func(uint64) (uint64, uint64) { return 5, 5 }, true},
+		"always 3000 entries late": {func(s uint64) (uint64, uint64) { return s * 3000, (s + 1) * 3000 }, true},
+		"first entry after a rest": {func(s uint64) (uint64, uint64) { return 5, 5 + s/60 }, true},
+		"stores nothing":           {func(uint64) (uint64, uint64) { return 5, 6 }, false},
+		"half as fast":             {func(s uint64) (uint64, uint64) { return s, 2 * s }, false},
+	} {
+		var l lag
+		now := time.Unix(1e9, 0)
+		for second := range uint64(61) {
+			now = now.Add(time.Second)
+			match, end := c.step(second)
+			l.observe(match, end, now)
+		}
+		if got := now.Sub(l.hadAllOf); (got <= MaxLag) != c.inSync {
+			t.Errorf("%s: lags by %v", name, got)
+		}
+	}
+}
+
+func TestFollowerThatStoresNothingIsNotInSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := newBubbleCluster(t, 3, everyAppend, Timing{})
+		defer c.stop()
+		c.write("a", 3)
+		time.Sleep(time.Minute)
+		g, f := c.leader().group, c.follower()
+		inSync := func() bool { return g.InSync(g.Leadership().Epoch, f.id, f.host.Incarnation(f.id)) }
+		f.group.state.store.stopped.Store(true)
+		if c.write("b", 1); !inSync() {
+			t.Error("behind at once")
+		}
+		if time.Sleep(MaxLag + time.Second); inSync() || g.KeepsUp(f.id) || g.CaughtUp(f.id) {
+			t.Error("in sync, although it stores nothing")
+		}
+		f.group.state.store.stopped.Store(false)
+		if time.Sleep(time.Minute); !inSync() {
+			t.Error("behind, although it stores again")
+		}
+	})
+}
+
 // A leader speaks only for its epoch, for the process that has acknowledged, and for voters.
 func TestInSyncIsAboutOneProcess(t *testing.T) {
 	c := newTestCluster(t, 3, everyAppend)

@@ -65,9 +65,10 @@ type followerState struct {
 	acked                             bool
 	ackSession                        *session
 	term, prevIndex, prevTerm, commit uint64
-	ackedAt, caughtUpAt               time.Time
+	ackedAt                           time.Time
 
 	catchUp  catchUp
+	lag      lag
 	neededAt time.Time // see checkSpare
 	pipeline *pipeline // nil while it is in use, and until an append is acknowledged
 
@@ -228,6 +229,9 @@ func (t *groupTransport) ignoreRemoved(node NodeID, req *hraft.AppendEntriesRequ
 func (t *groupTransport) beginHeartbeats(p *peer, term uint64) {
 	t.mu.Lock()
 	f := t.follower(p.node)
+	if f.lag.complete { // its lag counts from the first entry that it lacks
+		f.lag.observe(f.match(), t.lastIndex(), time.Now())
+	}
 	begun := f.beatTerm.Load() >= term
 	if !begun {
 		f.beatTerm.Store(term)
@@ -326,9 +330,7 @@ func (t *groupTransport) remember(n NodeID, s *session, req *hraft.AppendEntries
 		f.ackedAt = at
 		end := t.lastIndex()
 		f.catchUp.acked(s, last, end)
-		if last >= end {
-			f.caughtUpAt = at
-		}
+		f.lag.observe(last, end, at)
 	}
 	f.term, f.prevIndex, f.prevTerm, f.commit = req.Term, last, lastTerm, min(req.LeaderCommitIndex, last)
 }

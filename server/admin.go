@@ -44,6 +44,7 @@ func (s *Server) openAdmin() error {
 		Sockets: sockets,
 		TLS:     encryption,
 		Checks:  s.checks,
+		Stuck:   s.stuck,
 		Metrics: s.metrics(),
 		Gate:    gate,
 		Root:    web,

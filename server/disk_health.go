@@ -18,6 +18,8 @@ func (s *Server) newMonitor() *health.Monitor {
 	return health.New(health.Config{
 		FS:       s.platform.FS,
 		Dir:      s.config.DataDir,
+		Logs:     s.storage.logs,
+		Recheck:  func() { s.manager.CheckAllFiles() },
 		Required: membership.RequiredFiles(),
 		Full:     s.storage.disk.WasFull,
 		Damaged:  func() bool { return s.manager.HasDamage() || s.metadata.Damage() != nil },
@@ -31,6 +33,14 @@ func (s *Server) newMonitor() *health.Monitor {
 }
 
 func (s *Server) diskCondition() nodestate.Condition { return s.storage.health.Of(s.node) }
+
+// stuck returns why only a restart can help this node, or "".
+func (s *Server) stuck() string {
+	if s.storage.health.NeedsRestart() {
+		return "files of the data directory were replaced by others: restart the node"
+	}
+	return ""
+}
 
 // withdraw takes this node out of service, or lets it return. The front ends refuse new requests by
 // themselves, but those under way may wait for the disk for ever.

@@ -19,6 +19,7 @@ import (
 	"balsa/server/clusterca"
 	"balsa/server/controller"
 	"balsa/server/coordinator"
+	"balsa/server/internal/health"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
 	"balsa/server/internal/remote"
@@ -140,8 +141,12 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	var err error
 	memory := resources.Memory()
 	s.storage.journal, err = journal.Open(journal.Config{
-		FS:        fs,
-		Root:      s.config.DataDir,
+		FS:   fs,
+		Root: s.config.DataDir,
+		Needed: func(dir string) bool {
+			id, ok := raft.ParseGroupID(filepath.Base(dir))
+			return ok && s.host.NeedsLog(id)
+		},
 		FileBytes: s.storage.disk.JournalFile(),
 		Growth: &journal.Growth{MostFiles: func() int {
 			return s.storage.disk.JournalFiles(memory, s.frontEnds.descriptors.Journal)
@@ -151,12 +156,13 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	if err != nil {
 		return err
 	}
+	s.storage.logs = health.Watch(fs)
 	s.storage.syncer = raft.NewSyncer(syncConcurrency)
 	s.storage.syncs = histogram.NewRecent(s.storage.syncer.Times(), s.storage.journal.SyncTimes())
 	s.manager, err = partition.NewManager(partition.ManagerConfig{
 		Node:              s.node,
 		Dir:               s.config.DataDir,
-		FS:                fs,
+		FS:                s.storage.logs,
 		OpenFiles:         log.NewOpenFiles(s.frontEnds.descriptors.Segments),
 		Syncer:            s.storage.syncer,
 		Journal:           s.storage.journal,

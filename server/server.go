@@ -88,6 +88,7 @@ type storage struct {
 	lock    io.Closer
 	disk    *resources.Disk
 	health  *health.Monitor
+	logs    *health.WatchedFS
 	budget  *throttle.Disk
 	trash   *resources.Trash // nil on a simulated disk
 	journal *journal.Journal

@@ -63,6 +63,9 @@ type Config struct {
 	// Root is the data directory. The journal names the files that it covers by their path in it.
 	Root   string
 	Logger *slog.Logger
+	// Needed reports whether the log in a directory below Root should exist. If its files are missing, the
+	// journal keeps their bytes until they are back. Nil: missing files were deleted.
+	Needed func(dir string) bool
 	// FileBytes and Files limit the journal's size. Zero values mean 8 files of 4 MiB.
 	FileBytes int64
 	Files     int

@@ -36,3 +36,21 @@ func TestLogStaysClosedIfTheJournalWasLost(t *testing.T) {
 		t.Error("the log opens")
 	}
 }
+
+// After a power cut the node starts while the log's directory is away.
+func TestBytesWaitForALogThatIsAway(t *testing.T) {
+	n := newNode(t)
+	defer n.j.Close()
+	n.mustWrite("acknowledged")
+	disk := n.lost()
+	must(t, disk.Rename("data/a", "away"))
+	c := small(disk)
+	c.Needed = func(dir string) bool { return dir == "a" }
+	j, err := Open(c)
+	must(t, err)
+	defer j.Close()
+	must(t, disk.Rename("away", "data/a"))
+	_, err = j.Writer("data/a", n.flush)
+	must(t, err)
+	n.sameAs(disk)
+}

@@ -206,13 +206,33 @@ func (j *Journal) writeBack(all unsynced) map[string]error {
 	return results
 }
 
-// writeFile writes records to their file, and keeps its time. The file may be gone: its log or its
-// segment was deleted.
+// checkDeleted returns an error unless a missing file was deleted by its log, or together with it. A log
+// deletes only files that have a successor.
+func (j *Journal) checkDeleted(file string) error {
+	dir, name := path.Split(file)
+	if j.config.Needed == nil || !j.config.Needed(path.Clean(dir)) {
+		return nil
+	}
+	names, err := j.config.FS.ReadDir(path.Join(j.config.Root, dir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	ext := path.Ext(name)
+	follows := func(other string) bool {
+		return path.Ext(other) == ext && strings.TrimSuffix(other, ext) > strings.TrimSuffix(name, ext)
+	}
+	if slices.ContainsFunc(names, follows) {
+		return nil
+	}
+	return fmt.Errorf("%w: %s is missing", ErrCorrupt, file)
+}
+
+// writeFile writes records to their file, and keeps its time.
 func (j *Journal) writeFile(records []record) error {
 	name := path.Join(j.config.Root, records[0].path)
 	f, err := j.config.FS.OpenFile(name, false)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return j.checkDeleted(records[0].path)
 	}
 	if err != nil {
 		return err

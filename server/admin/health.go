@@ -26,9 +26,17 @@ const (
 
 func (s Status) String() string { return [...]string{"ok", "warning", "failed"}[s] }
 
-// live answers as long as the process can. It does not look at the node's state: a restart cures
-// neither a full disk nor a missing majority.
-func live(w http.ResponseWriter, _ *http.Request) { text(w, http.StatusOK, "ok\n") }
+// liveness answers /livez. It fails only if a restart helps: that cures neither a full disk nor a
+// missing majority.
+func liveness(stuck func() string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if stuck != nil && stuck() != "" {
+			text(w, http.StatusServiceUnavailable, stuck()+"\n")
+			return
+		}
+		text(w, http.StatusOK, "ok\n")
+	})
+}
 
 // readiness answers /readyz: 200 if clients are served here, and 503 with the reasons if not. With
 // ?verbose it lists all checks. With ?require=NAME a warning of that check counts as a failure.

@@ -18,6 +18,8 @@ type Config struct {
 	TLS     *tls.Config    // nil: connections are not encrypted
 	// Checks returns the state of the node for /readyz. It must not block.
 	Checks func() []Check
+	// Stuck returns why only a restart can help the node, or "". /livez fails then. It may be nil.
+	Stuck func() string
 	// Metrics answers /metrics.
 	Metrics http.Handler
 	Gate    Gate

@@ -19,12 +19,13 @@ type setAside struct {
 	// rebuild names it, so that a late order does nothing to a replica that was rebuilt since. It
 	// is never 0.
 	occurrence uint64
+	files      filesWatch
 }
 
 // putAside records why a replica is not open. The caller holds m.mu.
 func (m *Manager) putAside(id raft.GroupID, reason error) {
 	m.asides += 2 // it began with a random odd number
-	m.aside[id] = setAside{reason, m.asides}
+	m.aside[id] = setAside{reason, m.asides, m.aside[id].files}
 }
 
 func (a setAside) damaged() bool {
@@ -82,8 +83,8 @@ func (m *Manager) setFailedAside() {
 
 func (r *localReplica) takenOut() bool { return r.group.TakenOut() != nil }
 
-// retryAside tries again to open the replicas that were set aside, except damaged ones: their data
-// has to be rebuilt.
+// retryAside tries again to open the replicas that were set aside. It tries a damaged one only after its
+// files have changed: somebody may have put them back.
 func (m *Manager) retryAside() {
 	m.mu.RLock()
 	none := len(m.aside) == 0
@@ -95,12 +96,16 @@ func (m *Manager) retryAside() {
 	defer m.syncing.Unlock()
 	var ids []raft.GroupID
 	m.mu.RLock()
-	for id, a := range m.aside {
-		if a.mayPass() {
+	aside := maps.Clone(m.aside)
+	m.mu.RUnlock()
+	for id, a := range aside {
+		if a.mayPass() || a.files.due(m.filesOf(id)) {
 			ids = append(ids, id)
 		}
+		m.mu.Lock()
+		m.aside[id] = a // it changes only under syncing
+		m.mu.Unlock()
 	}
-	m.mu.RUnlock()
 	m.openAll(m.image.Load(), ids)
 }
 

@@ -228,7 +228,7 @@ func TestRebuildOnlyWhatIsDamaged(t *testing.T) {
 	if n, aside := f.manager.Damaged(id); n != 0 || aside || !f.group().Joining() {
 		t.Errorf("damaged %d, %v, joining %v", n, aside, f.group().Joining())
 	}
-	f.manager.aside[id] = setAside{errors.New("too many open files"), 9}
+	f.manager.aside[id] = setAside{reason: errors.New("too many open files"), occurrence: 9}
 	if n, aside := f.manager.Damaged(id); n != 0 || !aside {
 		t.Errorf("a replica that could not be opened: damaged %d, %v", n, aside)
 	}

@@ -78,6 +78,9 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error)
 
 func (m *Manager) openReplicaLog(r *localReplica, t *cluster.Topic, c log.Config) (*log.Log, log.Checkpoint, error) {
 	if !m.isEphemeral(r, t) {
+		if err := m.checkPresent(r); err != nil {
+			return nil, log.Checkpoint{}, err
+		}
 		return m.openLog(r.dir, c)
 	}
 	plog, err := log.OpenEphemeral(m.ephemeralPath(r.id), log.Options{FS: m.FS, Config: c, Now: m.Now, Memory: m.reads})

@@ -131,7 +131,8 @@ func (m *Manager) openOne(image *cluster.Image, id raft.GroupID) {
 	}
 	m.mu.Unlock()
 	if err != nil {
-		if !errors.Is(err, ErrRestoring) && (!again || !(setAside{reason: err}).mayPass()) { // retryAside fails silently
+		news := !again || (setAside{reason: err}).damaged() && err.Error() != was.reason.Error() // not each retry
+		if news && !errors.Is(err, ErrRestoring) {
 			m.Logger.Error("replica set aside: it is out of service until it can be opened", "group", id, "err", err)
 		}
 		return

@@ -17,20 +17,21 @@ type Condition string
 
 // The conditions.
 const (
-	Healthy  Condition = ""
-	Slow     Condition = "slow"    // compared with the disks of the other nodes
-	Damaged  Condition = "damaged" // some stored records cannot be read
-	Full     Condition = "full"
-	NoSpace  Condition = "no_space" // although the file system shows some
-	Hung     Condition = "hung"
-	ReadOnly Condition = "read_only"
-	Failing  Condition = "failing"
-	Lost     Condition = "lost_files"
+	Healthy    Condition = ""
+	Slow       Condition = "slow"       // compared with the disks of the other nodes
+	Damaged    Condition = "damaged"    // some stored records cannot be read
+	Unreliable Condition = "unreliable" // some reads or writes of the logs fail
+	Full       Condition = "full"
+	NoSpace    Condition = "no_space" // although the file system shows some
+	Hung       Condition = "hung"
+	ReadOnly   Condition = "read_only"
+	Failing    Condition = "failing"
+	Lost       Condition = "lost_files"
 )
 
 // Faults returns all conditions but Healthy.
 func Faults() []Condition {
-	return []Condition{Slow, Damaged, Full, NoSpace, Hung, ReadOnly, Failing, Lost}
+	return []Condition{Slow, Damaged, Unreliable, Full, NoSpace, Hung, ReadOnly, Failing, Lost}
 }
 
 // Broken reports whether the disk can store nothing at all.
@@ -38,8 +39,8 @@ func (c Condition) Broken() bool {
 	return c == NoSpace || c == Hung || c == ReadOnly || c == Failing || c == Lost
 }
 
-// AffectsNode reports whether the fault hinders all of a node's work. Damage concerns single replicas.
-func (c Condition) AffectsNode() bool { return c != Healthy && c != Damaged }
+// AffectsNode reports whether the fault hinders all of a node's work. The others concern single replicas.
+func (c Condition) AffectsNode() bool { return c != Healthy && c != Damaged && c != Unreliable }
 
 // Predicate completes a sentence that begins with "the disk".
 func (c Condition) Predicate() string {
@@ -50,6 +51,8 @@ func (c Condition) Predicate() string {
 		return "is far slower than those of the other nodes"
 	case Damaged:
 		return "has damaged records"
+	case Unreliable:
+		return "fails some reads or writes"
 	case NoSpace:
 		return "refuses writes for lack of space, although it shows free space"
 	case Hung:
@@ -76,12 +79,15 @@ func (c Condition) Remedy() string {
 	case Damaged:
 		return "the node's log names the partitions or files; " +
 			"if they are not rebuilt, see docs/cluster.md#damaged-records"
+	case Unreliable:
+		return "the node's log names the file and the error; " +
+			"check `df -i`, quotas, permissions, `ulimit -n` and `dmesg`"
 	case NoSpace:
 		return "check its quota, its inodes and the storage pool behind it"
 	case Full:
 		return "delete topics, shorten their retention, or add space"
 	case Lost:
-		return "put the files or the volume back, and restart the node; " +
+		return "put the files or the volume back, and restart the node if they are copies; " +
 			"if they are gone, see docs/cluster.md#replace-a-lost-disk"
 	default:
 		return "see `dmesg` there, and repair or replace the disk; the node returns when the disk works"

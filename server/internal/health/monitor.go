@@ -34,16 +34,19 @@ const healthService peer.Service[report, report] = peer.Health
 
 // Config configures a Monitor. All fields are required.
 type Config struct {
-	FS  vfs.FS
-	Dir string
+	FS   vfs.FS
+	Dir  string
+	Logs *WatchedFS // the file system of the replicas
 	// Required names the files and folders in Dir that a running node always has.
 	Required []string
 	Full     func() bool // producers are refused for lack of space
 	Damaged  func() bool // partition.Manager.HasDamage
 	Stalled  func() bool // raft.Host.Stalled
-	Peers    *peer.Peers
-	Brokers  func() []raft.NodeID
-	Voters   func() []raft.NodeID // of the metadata
+	// Recheck is partition.Manager.CheckAllFiles. It is called when required files have come back.
+	Recheck func()
+	Peers   *peer.Peers
+	Brokers func() []raft.NodeID
+	Voters  func() []raft.NodeID // of the metadata
 	// Withdraw is called when Monitor.Withdrawn has changed. It must not touch the disk.
 	Withdraw func(withdrawn bool)
 	Logger   *slog.Logger
@@ -53,10 +56,12 @@ type Config struct {
 type Monitor struct {
 	config    Config
 	withdrawn atomic.Bool
-	overdue   bool // a write was overdue at the last check; only check uses it
+	overdue   bool       // a write was overdue at the last check; only check uses it
+	files     identities // only probe uses it
 
 	mu        sync.Mutex // guards the fields below
 	probes    probes
+	failures  failures
 	condition nodestate.Condition
 	heard     map[raft.NodeID]heard
 }
@@ -92,15 +97,25 @@ func (m *Monitor) Of(node raft.NodeID) nodestate.Condition {
 // Withdrawn reports whether this node has left its Raft groups, and sends its clients to other nodes.
 func (m *Monitor) Withdrawn() bool { return m.withdrawn.Load() }
 
+// NeedsRestart reports whether required files were replaced by others. The node still has the former ones
+// open, so it stays withdrawn.
+func (m *Monitor) NeedsRestart() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return errors.Is(m.probes.err, errReplaced)
+}
+
 // Run probes and judges the disk until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { timers.Every(ctx, checkInterval, func() { m.check(ctx) }) })
-	var succeeded time.Time
+	var succeeded time.Time // zero after a probe that has failed
 	timers.Every(ctx, probeInterval, func() {
-		if (len(m.config.Brokers()) > 1 || time.Since(succeeded) >= aloneInterval) && m.probe() {
-			succeeded = time.Now()
+		if len(m.config.Brokers()) > 1 || time.Since(succeeded) >= aloneInterval || m.config.Logs.latest.Load() != nil {
+			if succeeded = (time.Time{}); m.probe() {
+				succeeded = time.Now()
+			}
 		}
 	})
 }
@@ -109,23 +124,38 @@ func (m *Monitor) Run(ctx context.Context) {
 func (m *Monitor) probe() bool {
 	m.mu.Lock()
 	m.probes.began = time.Now()
+	lost, f := m.probes.lost(), m.failures
 	m.mu.Unlock()
-	err := probeDisk(m.config.FS, m.config.Dir, m.config.Required)
-	if isNoSpace(err) && m.config.Full() { // the node must stay in its groups, to learn what it may delete
+	err := m.files.check(m.config.FS, m.config.Dir, m.config.Required, lost)
+	if err == nil {
+		if lost {
+			m.config.Recheck()
+		}
+		err = probeDisk(m.config.FS, m.config.Dir)
+	}
+	full, synced := m.config.Full(), time.Now()
+	if isNoSpace(err) && full { // the node must stay in its groups, to learn what it may delete
 		err = nil
+	}
+	if !full {
+		f.look(m.config.Logs, m.config.Dir)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.probes.end(time.Now(), err)
-	return err == nil && m.probes.took[0] <= hangLimit
+	m.probes.end(synced, err)
+	if m.failures = f; full || m.probes.failure().Broken() { // the failures must not outlast that condition
+		m.failures = failures{}
+		m.config.Logs.latest.Store(nil)
+	}
+	return err == nil && m.probes.took[0] <= hangLimit && f.lasting == nil
 }
 
 // check updates the condition, and tells the other nodes of a fault or its end.
 func (m *Monitor) check(ctx context.Context) {
 	m.mu.Lock()
-	p, was := m.probes, m.condition
+	p, f, was := m.probes, m.failures, m.condition
 	m.mu.Unlock()
-	is := m.judge(&p, was)
+	is := m.judge(&p, &f, was)
 	m.mu.Lock()
 	m.condition = is
 	m.mu.Unlock()
@@ -133,7 +163,9 @@ func (m *Monitor) check(ctx context.Context) {
 	case is == was, is == nodestate.Full, is == nodestate.Damaged: // whoever finds these logs them
 	case is != nodestate.Healthy:
 		cause := fmt.Sprint("slowest fsync: ", p.slowest(time.Now()).Round(time.Millisecond))
-		if p.err != nil {
+		if is == nodestate.Unreliable {
+			cause = f.err.Error()
+		} else if p.err != nil {
 			cause = p.err.Error()
 		}
 		m.config.Logger.Error("the disk is unhealthy",
@@ -149,7 +181,7 @@ func (m *Monitor) check(ctx context.Context) {
 	}
 }
 
-func (m *Monitor) judge(p *probes, was nodestate.Condition) nodestate.Condition {
+func (m *Monitor) judge(p *probes, f *failures, was nodestate.Condition) nodestate.Condition {
 	// Two checks must find an overdue write, because each write seems so just after a pause of the process.
 	overdue := p.pending(time.Now()) > hangLimit || m.config.Stalled()
 	hangs := overdue && m.overdue || was == nodestate.Hung && p.took[0] > hangLimit
@@ -165,6 +197,8 @@ func (m *Monitor) judge(p *probes, was nodestate.Condition) nodestate.Condition 
 		return nodestate.Slow
 	case m.config.Damaged():
 		return nodestate.Damaged
+	case f.recur():
+		return nodestate.Unreliable
 	}
 	return nodestate.Healthy
 }

@@ -2,7 +2,10 @@ package health
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"testing"
@@ -38,6 +41,7 @@ func withNodes(t *testing.T, name string, test func(*testing.T, []testNode)) {
 				}
 				disk.Inject(vfs.Delay(time.Millisecond, vfs.OpSync))
 				m := New(Config{
+					Logs: Watch(disk), Recheck: func() {},
 					FS: disk, Dir: "/data", Required: []string{"logs"}, Full: never, Stalled: never, Damaged: never,
 					Peers: network.Node(id), Brokers: ids, Voters: ids, Withdraw: func(bool) {},
 					Logger: slog.New(slog.DiscardHandler),
@@ -66,12 +70,12 @@ func wantFirst(t *testing.T, nodes []testNode, want nodestate.Condition, withdra
 
 func TestConditions(t *testing.T) {
 	for want, fault := range map[nodestate.Condition]vfs.Injection{
-		nodestate.Hung:     vfs.Delay(30*time.Second, vfs.OpSync),
-		nodestate.Slow:     vfs.Delay(time.Second, vfs.OpSync),
-		nodestate.Failing:  vfs.Fail(vfs.OpRead),
-		nodestate.ReadOnly: vfs.Fail(vfs.OpWrite).With(syscall.EROFS),
-		nodestate.NoSpace:  vfs.Fail(vfs.OpWrite).With(syscall.ENOSPC),
-		nodestate.Healthy:  vfs.Fail(vfs.OpWrite).With(syscall.EMFILE),
+		nodestate.Hung:       vfs.Delay(30*time.Second, vfs.OpSync),
+		nodestate.Slow:       vfs.Delay(time.Second, vfs.OpSync),
+		nodestate.Failing:    vfs.Fail(vfs.OpRead),
+		nodestate.ReadOnly:   vfs.Fail(vfs.OpWrite).With(syscall.EROFS),
+		nodestate.NoSpace:    vfs.Fail(vfs.OpWrite).With(syscall.ENOSPC),
+		nodestate.Unreliable: vfs.Fail(vfs.OpOpen).With(syscall.EMFILE),
 	} {
 		withNodes(t, "one disk "+want.Predicate(), func(t *testing.T, nodes []testNode) {
 			nodes[0].disk.Inject(fault)
@@ -101,13 +105,60 @@ func TestSingleFaults(t *testing.T) {
 			wantFirst(t, nodes, nodestate.Healthy, false)
 		}
 	})
-	withNodes(t, "lost files stay lost", func(t *testing.T, nodes []testNode) {
-		for _, change := range []func(string) error{nodes[0].disk.RemoveAll, nodes[0].disk.MkdirAll} {
-			if err := change("/data/logs"); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(3 * probeInterval)
-			wantFirst(t, nodes, nodestate.Lost, true)
-		}
+	withNodes(t, "files that come back end the condition", func(t *testing.T, nodes []testNode) {
+		must(t, nodes[0].disk.Rename("/data/logs", "/data/away"))
+		time.Sleep(3 * probeInterval)
+		wantFirst(t, nodes, nodestate.Lost, true)
+		must(t, nodes[0].disk.Rename("/data/away", "/data/logs"))
+		time.Sleep(3 * probeInterval)
+		wantFirst(t, nodes, nodestate.Healthy, false)
 	})
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestOnlyTheSameFileMayComeBack(t *testing.T) {
+	dir, required := t.TempDir(), []string{"stable.db"}
+	file, away := filepath.Join(dir, "stable.db"), filepath.Join(dir, "away")
+	var ids identities
+	must(t, errors.Join(os.WriteFile(file, nil, 0o600), ids.check(vfs.OS{}, dir, required, false)))
+	must(t, errors.Join(os.Rename(file, away), os.WriteFile(file, nil, 0o600)))
+	if err := ids.check(vfs.OS{}, dir, required, true); !errors.Is(err, errReplaced) {
+		t.Errorf("a copy: %v", err)
+	}
+	must(t, errors.Join(os.Rename(away, file), ids.check(vfs.OS{}, dir, required, true)))
+}
+
+// A log meets each fault once. The condition lasts as long as the fault, without further traffic.
+func TestFailedOperationsSetTheCondition(t *testing.T) {
+	const dir = "/data/logs/a"
+	for name, fault := range map[string]vfs.Injection{
+		"no inodes":       vfs.Fail(vfs.OpOpen).On("*.tmp").With(syscall.ENOSPC),
+		"a quota":         vfs.Fail(vfs.OpWrite).Under(dir).With(syscall.EDQUOT),
+		"no permission":   vfs.Fail(vfs.OpOpen).Under(dir).With(syscall.EACCES),
+		"a failing fsync": vfs.Fail(vfs.OpSync).Under(dir),
+		"a stale handle":  vfs.Fail(vfs.OpRead).On("*.log").With(syscall.ESTALE),
+	} {
+		withNodes(t, name, func(t *testing.T, nodes []testNode) {
+			must(t, nodes[0].disk.MkdirAll(dir))
+			nodes[0].disk.Inject(fault)
+			if f, err := nodes[0].config.Logs.OpenFile(dir+"/0.log", true); err == nil {
+				_, _ = f.WriteAt([]byte{1}, 0)
+				_, _ = f.ReadAt([]byte{0}, 0)
+				_, _ = f.Sync(), f.Close()
+			}
+			for _, wait := range []time.Duration{5 * time.Second, time.Minute} {
+				time.Sleep(wait)
+				wantFirst(t, nodes, nodestate.Unreliable, false)
+			}
+			nodes[0].disk.Inject()
+			time.Sleep(failureAge + 2*probeInterval)
+			wantFirst(t, nodes, nodestate.Healthy, false)
+		})
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
@@ -25,8 +26,16 @@ const (
 	probeWindow = 4
 )
 
-// probeDisk checks that the required files exist, and writes, fsyncs and reads one byte.
-func probeDisk(fsys vfs.FS, dir string, required []string) error {
+// errReplaced is a kind of lost file.
+var errReplaced = fmt.Errorf("another file has taken its place, so restart the node: %w", fs.ErrNotExist)
+
+// identities has the required files as they were when all of them last existed.
+type identities map[string]fs.FileInfo
+
+// check returns an fs.ErrNotExist if a required file is missing. If files were lost, they must also be the
+// same again, because the node keeps them open. A folder may be another one.
+func (ids *identities) check(fsys vfs.FS, dir string, required []string, lost bool) error {
+	now := identities{}
 	for _, name := range required {
 		path := filepath.Join(dir, name)
 		if exists, err := fsys.Exists(path); err != nil {
@@ -34,7 +43,20 @@ func probeDisk(fsys vfs.FS, dir string, required []string) error {
 		} else if !exists {
 			return fmt.Errorf("%s: %w", path, fs.ErrNotExist)
 		}
+		info, err := os.Stat(path) //nolint:forbidigo // bbolt keeps these files outside log/vfs
+		if err != nil || info.IsDir() {
+			continue
+		}
+		if now[name] = info; lost && (*ids)[name] != nil && !os.SameFile((*ids)[name], info) {
+			return fmt.Errorf("%s: %w", path, errReplaced)
+		}
 	}
+	*ids = now
+	return nil
+}
+
+// probeDisk writes, fsyncs and reads one byte.
+func probeDisk(fsys vfs.FS, dir string) error {
 	f, err := fsys.OpenFile(filepath.Join(dir, probeFile), true)
 	if err != nil {
 		return err
@@ -65,10 +87,10 @@ func (p *probes) end(now time.Time, err error) {
 	copy(p.took[1:], p.took[:])
 	p.took[0], p.began = now.Sub(p.began), time.Time{}
 	switch {
-	case p.lost(): // files that come back may be other ones than those that are open
 	case err == nil:
 		p.failures, p.err = 0, nil
-	case !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE): // these are no faults of the disk
+	case p.lost() && !errors.Is(err, fs.ErrNotExist): // no proof that the files are back
+	case !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE): // failures.look counts these
 		p.failures, p.err = p.failures+1, err
 	}
 }

@@ -20,9 +20,6 @@ const (
 	laggardsInterval = 500 * time.Millisecond
 	// laggardsRest is how often it asks otherwise. A leader looks at all its partitions to answer.
 	laggardsRest = 5 * time.Second
-	// lagTime is how long a follower may lack records until it is behind, like Kafka's
-	// replica.lag.time.max.ms.
-	lagTime = 5 * time.Second
 )
 
 // laggards has the replicas that may lack records of their leaders, although they are in service.
@@ -273,12 +270,12 @@ func (v *View) ownLaggards() replicas {
 // followers describes the followers of a *raft.Group that this node leads.
 type followers interface {
 	IsNewTo(node raft.NodeID) bool
-	CaughtUp(node raft.NodeID) bool
+	KeepsUp(node raft.NodeID) bool
 	LagTime(node raft.NodeID) time.Duration
 }
 
 // isBehind reports whether a follower of this node is behind. One that was in sync stays so until
-// it has lacked records for lagTime: the followers of a new partition need a moment for their first
+// it has lacked a record for raft.MaxLag: the followers of a new partition need a moment for their first
 // records. A leader that was just elected does not know, so it repeats the report of the leader
 // before.
 func (l *laggards) isBehind(g followers, r replica) bool {
@@ -286,5 +283,5 @@ func (l *laggards) isBehind(g followers, r replica) bool {
 	if g.IsNewTo(r.node) {
 		return known
 	}
-	return !g.CaughtUp(r.node) && (known || g.LagTime(r.node) > lagTime)
+	return !g.KeepsUp(r.node) && (known || g.LagTime(r.node) > raft.MaxLag)
 }

@@ -255,7 +255,7 @@ type follower struct {
 }
 
 func (f follower) IsNewTo(raft.NodeID) bool          { return f.isNew }
-func (f follower) CaughtUp(raft.NodeID) bool         { return f.caughtUp }
+func (f follower) KeepsUp(raft.NodeID) bool          { return f.caughtUp }
 func (f follower) LagTime(raft.NodeID) time.Duration { return f.lag }
 
 // The followers of a new partition lack its first records for a moment. That must not look like a
@@ -266,12 +266,12 @@ func TestFollowersMayLagForAMoment(t *testing.T) {
 		follower
 		known, want bool // to be behind
 	}{
-		{follower{lag: lagTime}, false, false},
-		{follower{lag: lagTime + 1}, false, true},
-		{follower{lag: lagTime}, true, true},
-		{follower{lag: lagTime + 1, caughtUp: true}, true, false},
+		{follower{lag: raft.MaxLag}, false, false},
+		{follower{lag: raft.MaxLag + 1}, false, true},
+		{follower{lag: raft.MaxLag}, true, true},
+		{follower{lag: raft.MaxLag + 1, caughtUp: true}, true, false},
 		{follower{caughtUp: true, isNew: true}, true, true},
-		{follower{lag: lagTime + 1, isNew: true}, false, false},
+		{follower{lag: raft.MaxLag + 1, isNew: true}, false, false},
 	} {
 		r := replica{laggingGroup, 3}
 		delete(w.behind, r)

@@ -33,6 +33,7 @@ type Table struct {
 	mu      sync.RWMutex // guards the fields below
 	leaders map[raft.GroupID]raft.Leadership
 	news    map[raft.GroupID]log.Epoch // led by this node, but not announced yet
+	unled   map[raft.GroupID]unled
 	wake    chan struct{}
 	learned chan struct{} // closed and replaced when a leader becomes known
 }
@@ -41,7 +42,8 @@ type Table struct {
 func NewTable(node raft.NodeID) *Table {
 	return &Table{
 		node: node, leaders: map[raft.GroupID]raft.Leadership{}, news: map[raft.GroupID]log.Epoch{},
-		wake: make(chan struct{}, 1), learned: make(chan struct{}), assigned: func(raft.GroupID) bool { return true },
+		unled: map[raft.GroupID]unled{},
+		wake:  make(chan struct{}, 1), learned: make(chan struct{}), assigned: func(raft.GroupID) bool { return true },
 	}
 }
 
@@ -52,6 +54,7 @@ func (t *Table) Changed(id raft.GroupID, l raft.Leadership) {
 	}
 	t.mu.Lock()
 	t.learn(id, l)
+	t.noteUnled(id, l)
 	announce := l.Leader == t.node && l.Ready
 	if announce {
 		t.news[id] = l.Epoch

@@ -19,10 +19,11 @@ const outagesInterval = 500 * time.Millisecond
 
 // Outages has the replicas that are out of service although their brokers are alive. They were set
 // aside when they were opened, or stopped after their log failed. Otherwise they would count as in
-// sync.
+// sync. The same reports name the groups that a broker has ceased to lead (unled.go).
 type Outages struct {
-	node raft.NodeID
-	own  func() []raft.GroupID
+	node   raft.NodeID
+	own    func() []raft.GroupID
+	notLed func() map[raft.GroupID]log.Epoch // Table.notLed
 
 	version atomic.Uint64 // incremented with each change
 
@@ -39,13 +40,31 @@ type Outages struct {
 // outageReport lists the replicas of a broker that are out of service. Reports arrive both as
 // requests and as responses, so a later one may arrive first. The numbers show which is later.
 type outageReport struct {
-	incarnation uint64                     // random, one for each process
-	number      uint64                     // of the report in this incarnation
-	out         map[raft.GroupID]log.Epoch // only the keys count; the type is that of groupFields
+	incarnation uint64 // random, one for each process
+	number      uint64 // of the report in this incarnation
+	// out has outOfService for such a replica. Any other value is an epoch, and says that the broker does
+	// not serve as the group's leader. Release 0.5 reads only the keys.
+	out map[raft.GroupID]log.Epoch
+}
+
+const outOfService log.Epoch = 0
+
+// sameOutages reports whether two reports name the same replicas as out of service.
+func sameOutages(a, b map[raft.GroupID]log.Epoch) bool {
+	within := func(some, all map[raft.GroupID]log.Epoch) bool {
+		for id, epoch := range some {
+			if other, ok := all[id]; epoch == outOfService && (!ok || other != outOfService) {
+				return false
+			}
+		}
+		return true
+	}
+	return within(a, b) && within(b, a)
 }
 
 func newOutages(node raft.NodeID, own func() []raft.GroupID) *Outages {
 	o := &Outages{node: node, own: own, known: map[raft.NodeID]outageReport{}, heard: map[raft.NodeID]uint64{}}
+	o.notLed = func() map[raft.GroupID]log.Epoch { return map[raft.GroupID]log.Epoch{} }
 	o.known[node] = outageReport{incarnation: rand.Uint64()}
 	return o
 }
@@ -54,8 +73,8 @@ func newOutages(node raft.NodeID, own func() []raft.GroupID) *Outages {
 func (o *Outages) Has(node raft.NodeID, id raft.GroupID) bool {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	_, out := o.known[node].out[id]
-	return out
+	epoch, out := o.known[node].out[id]
+	return out && epoch == outOfService
 }
 
 // Version returns a number that grows with each change.
@@ -70,7 +89,7 @@ func (o *Outages) record(node raft.NodeID, r outageReport) {
 		return
 	}
 	o.known[node] = r
-	if !maps.Equal(was.out, r.out) {
+	if !sameOutages(was.out, r.out) {
 		o.version.Add(1)
 	}
 }
@@ -82,9 +101,11 @@ func (o *Outages) report(out map[raft.GroupID]log.Epoch) (r outageReport, news b
 	defer o.mu.Unlock()
 	r = o.known[o.node]
 	if news = !maps.Equal(r.out, out); news {
+		if !sameOutages(r.out, out) {
+			o.version.Add(1)
+		}
 		r.number, r.out = r.number+1, out
 		o.known[o.node] = r
-		o.version.Add(1)
 	}
 	return r, news
 }
@@ -102,9 +123,9 @@ func (o *Outages) run(ctx context.Context, brokers func() []raft.NodeID, peers *
 func (o *Outages) update(ctx context.Context, brokers func() []raft.NodeID, peers *peer.Peers) {
 	o.telling.Lock()
 	defer o.telling.Unlock()
-	mine := map[raft.GroupID]log.Epoch{}
+	mine := o.notLed()
 	for _, id := range o.own() {
-		mine[id] = 0
+		mine[id] = outOfService
 	}
 	r, news := o.report(mine)
 	all := news || len(mine) > 0 && time.Since(o.told) >= announceAll

@@ -74,6 +74,7 @@ func New(c Config) *View {
 		p, _ := v.Image().Partition(id.Topic, id.Partition)
 		return slices.Contains(p.Replicas, v.node)
 	}
+	v.Outages.notLed = c.Table.notLed
 	v.Control = &AwaitingController{controller: c.Controller, view: v, apis: handler.Facts()}
 	v.laggards = &laggards{
 		incarnation: c.Host.Incarnation,
@@ -201,17 +202,17 @@ func (v *View) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool 
 	return v.host.Alive(node) && !v.Outages.Has(node, groupOf(topic, p))
 }
 
-// InSync reports whether a replica is in service and has nearly all records of its leader.
+// InSync reports whether a replica is in service and has recently had all records of its leader.
 func (v *View) InSync(node raft.NodeID, topic cluster.TopicID, p int32) bool {
 	return v.InService(node, topic, p) && !v.laggards.has(node, groupOf(topic, p))
 }
 
 // Leader returns the leader of a partition, or NoNode if it is unknown. The Table keeps the last
-// leader until there is another, but this node knows when it has stepped down itself.
+// leader until there is another, but that node may have stepped down, or its replica may be out of service.
 func (v *View) Leader(topic cluster.TopicID, p int32) raft.Leadership {
 	id := groupOf(topic, p)
 	l := v.get(id)
-	if l.Leader == v.node && !v.leads(id) {
+	if l.Leader == v.node && !v.leads(id) || v.Outages.disowns(id, l) {
 		return raft.Leadership{Leader: raft.NoNode, Epoch: l.Epoch}
 	}
 	return l
