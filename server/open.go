@@ -212,6 +212,7 @@ func (s *Server) openCoordinator(reach remote.Config) (err error) {
 		Keeps:         s.guard.keeps,
 		Bounds:        s.bounds,
 		ClockAgreed:   s.clockAgreed,
+		CorrectTime:   s.clocks.Corrected,
 		CommitTimeout: coordinator.DefaultCommitTimeout,
 		Logger:        s.logger,
 	})

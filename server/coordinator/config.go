@@ -50,6 +50,8 @@ type Config struct {
 	Keeps func(group, topic string) bool
 	// ClockAgreed allows offsets, groups, transactions and their ids to expire. It may be nil.
 	ClockAgreed timers.Agreement
+	// CorrectTime returns the time of the other nodes if this node's clock is wrong. It may be nil.
+	CorrectTime func(now time.Time) time.Time
 	// Bounds has the limits on what a shard holds. It may be nil.
 	Bounds *bounds.Guard
 	Logger *slog.Logger
@@ -91,6 +93,7 @@ func (c Config) environments() environments {
 			Deleted: func(topic [16]byte) bool { return c.Image().Deleted(topic) },
 
 			ClockAgreed:          c.ClockAgreed,
+			CorrectTime:          c.CorrectTime,
 			ProducerIDExpiration: expiration,
 			IsQueue:              func(topic string) bool { return c.Resolver != nil && c.Resolver.IsQueue(c.Image(), topic) },
 			GroupConfig: func(group, name string) (string, bool) {

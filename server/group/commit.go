@@ -32,6 +32,9 @@ type offsetCommit struct {
 }
 
 func (l *Leader) newOffsetCommit(now time.Time, group string) *offsetCommit {
+	if l.env.CorrectTime != nil { // or a later coordinator could take the offsets for expired
+		now = l.env.CorrectTime(now)
+	}
 	topics := l.env.Topics()
 	return &offsetCommit{
 		group: group, now: now, topics: topics, version: topics.Version(),

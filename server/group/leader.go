@@ -48,6 +48,8 @@ type Environment struct {
 	Regexes Regexes
 	// ClockAgreed allows offsets, groups and producers to expire. It may be nil.
 	ClockAgreed timers.Agreement
+	// CorrectTime returns the time of the other nodes if this node's clock is wrong. It may be nil.
+	CorrectTime func(now time.Time) time.Time
 	// Bounds has the limits on groups, offsets and members, and learns of refusals. It may be nil.
 	Bounds *bounds.Guard
 	// NewID returns a random UUID in its text form.

@@ -80,3 +80,12 @@ func TestDisputedClockExpiresNoOffset(t *testing.T) {
 	h.advance(time.Hour)
 	h.expect("offset with an agreed clock", h.fetched("g", 0, false), "-1")
 }
+
+func TestClockThatIsBehindMakesNoOffsetOld(t *testing.T) {
+	h := newHarness(t)
+	right := h.now.Add(2 * h.config.OffsetsRetention)
+	h.leader.env.CorrectTime = func(time.Time) time.Time { return right }
+	h.send("a", newCommit("g", 0, 5))
+	h.advance(right.Sub(h.now) + time.Hour)
+	h.expect("offset", h.fetched("g", 0, false), "5")
+}
