@@ -166,6 +166,9 @@ func (t *groupTransport) describe(into *Progress, last uint64, now time.Time) {
 	if f.acked {
 		into.Match = log.Index(f.prevIndex)
 	}
+	if f.lag.complete && f.match() < last {
+		f.lag.observe(f.match(), last, now) // the new entries have not been sent yet
+	}
 	into.LastContact, into.LastCaughtUp = f.lastContact(), f.lag.hadAllOf
 	if f.acked && s != nil && f.ackSession == s && f.prevIndex >= last {
 		into.LastContact, into.LastCaughtUp = now, now

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +17,9 @@ import (
 // mostVoters is raft.MetadataVoters.
 const mostVoters = 5
 
+// maxLag is raft.MaxLag.
+const maxLag = 5 * time.Second
+
 // ErrStillVotes means that the removal of a node has not ended.
 var ErrStillVotes = errors.New("it still votes on the metadata")
 
@@ -23,9 +27,15 @@ var ErrStillVotes = errors.New("it still votes on the metadata")
 type Voters []int32
 
 // Voters asks for the voters. A Kafka cluster has none here: its voters need not be brokers.
-func (c *Cluster) Voters(ctx context.Context) (Voters, error) { return listVoters(ctx, c.Client) }
+func (c *Cluster) Voters(ctx context.Context) (Voters, error) {
+	q, err := describeQuorum(ctx, c.Client)
+	return q.voters(), err
+}
 
-func listVoters(ctx context.Context, broker kmsg.Requestor) (Voters, error) {
+// quorum is the metadata group as its leader describes it. Nil: there is none.
+type quorum kmsg.DescribeQuorumResponseTopicPartition
+
+func describeQuorum(ctx context.Context, broker kmsg.Requestor) (*quorum, error) {
 	versions, err := (&kmsg.ApiVersionsRequest{ClientSoftwareName: "balsa", ClientSoftwareVersion: "1"}).RequestWith(ctx, broker)
 	if err != nil {
 		return nil, fmt.Errorf("read the features: %w", err)
@@ -43,11 +53,28 @@ func listVoters(ctx context.Context, broker kmsg.Requestor) (Voters, error) {
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return nil, errMismatch
 	}
-	var voters Voters
-	for _, v := range resp.Topics[0].Partitions[0].CurrentVoters {
+	return (*quorum)(&resp.Topics[0].Partitions[0]), nil
+}
+
+func (q *quorum) voters() (voters Voters) {
+	for _, v := range orEmpty(q).CurrentVoters {
 		voters = append(voters, v.ReplicaID)
 	}
-	return voters, nil
+	return voters
+}
+
+// behind returns the voters that lack committed entries, and have not caught up for maxLag.
+func (q *quorum) behind() (behind []int32) {
+	var now int64 // the leader's own time
+	for _, v := range orEmpty(q).CurrentVoters {
+		now = max(now, v.LastCaughtUpTimestamp)
+	}
+	for _, v := range orEmpty(q).CurrentVoters {
+		if v.LogEndOffset < q.HighWatermark && now-v.LastCaughtUpTimestamp > maxLag.Milliseconds() {
+			behind = append(behind, v.ReplicaID)
+		}
+	}
+	return behind
 }
 
 // Awaited returns the live nodes that are due to get a vote and have none yet. The cluster gives
@@ -92,7 +119,7 @@ func (c *Cluster) CheckVoters(ctx context.Context, h *Health) {
 	if h.Refused || h.Controller < 0 || h.Up() < len(h.Nodes) {
 		return
 	}
-	voters, err := listVoters(ctx, c.Broker(h.Controller))
+	q, err := describeQuorum(ctx, c.Broker(h.Controller))
 	if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		h.Problems = append(h.Problems, "the controller does not tell who votes on the metadata")
 	}
@@ -100,7 +127,13 @@ func (c *Cluster) CheckVoters(ctx context.Context, h *Health) {
 	for i := range h.Nodes {
 		nodes = append(nodes, h.Nodes[i].ID)
 	}
-	h.Problems = append(h.Problems, voters.problems(nodes)...)
+	h.Problems = append(h.Problems, q.voters().problems(nodes)...)
+	for _, id := range q.behind() {
+		if slices.Contains(nodes, id) {
+			h.Problems = append(h.Problems,
+				fmt.Sprintf("node %d is behind on the metadata: another failure may stop the cluster; see its log", id))
+		}
+	}
 }
 
 // Unregister removes a node from the cluster. It succeeds when the node is not registered and has

@@ -3,6 +3,8 @@ package operator
 import (
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestProblemsOfVoters(t *testing.T) {
@@ -28,6 +30,19 @@ func TestProblemsOfVoters(t *testing.T) {
 		if !same {
 			t.Errorf("voters %v, nodes %v: %q, want %q", c.voters, c.nodes, got, c.want)
 		}
+	}
+}
+
+func TestVotersThatAreBehind(t *testing.T) {
+	const now = 100_000
+	q := &quorum{HighWatermark: 9, CurrentVoters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
+		{ReplicaID: 1, LogEndOffset: 9, LastCaughtUpTimestamp: now},
+		{ReplicaID: 2, LogEndOffset: 8, LastCaughtUpTimestamp: now - maxLag.Milliseconds()},
+		{ReplicaID: 3, LogEndOffset: 8, LastCaughtUpTimestamp: now - maxLag.Milliseconds() - 1},
+		{ReplicaID: 4, LogEndOffset: 9, LastCaughtUpTimestamp: 1},
+	}}
+	if got := q.behind(); len(got) != 1 || got[0] != 3 {
+		t.Errorf("behind: %v", got)
 	}
 }
 
