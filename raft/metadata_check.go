@@ -81,9 +81,12 @@ func (c metadataCheck) entry(l *hraft.Log, before uint64) (err error) {
 	return nil
 }
 
+// msgpack is shared, because it caches what it has learnt about a type.
+var msgpack codec.MsgpackHandle
+
 // decodeMsgpack decodes what the libraries have encoded.
 func decodeMsgpack(b []byte, into any) error {
-	return codec.NewDecoder(bytes.NewReader(b), &codec.MsgpackHandle{}).Decode(into)
+	return codec.NewDecoder(bytes.NewReader(b), &msgpack).Decode(into)
 }
 
 func checkEncodedMembers(b []byte) error {

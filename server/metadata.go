@@ -17,8 +17,8 @@ import (
 
 // rebuildRemedy says how a node gets its metadata back.
 const rebuildRemedy = "it is rebuilt as soon as a majority of the nodes runs with intact metadata. If too few " +
-	"have that, put a good copy of the folder metadata back and restart the node, or start all nodes and run " +
-	"`balsa cluster recover`"
+	"have that, put this node's intact files back and restart it, or start all nodes and run " +
+	"`balsa cluster recover`; see docs/cluster.md#damaged-metadata"
 
 // watchMetadata returns an error when the metadata has an entry of a later release, and nil when ctx ends.
 func (s *Server) watchMetadata(ctx context.Context) error {

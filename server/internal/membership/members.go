@@ -65,7 +65,7 @@ func New(c Config) *Members {
 		leader:      func() raft.NodeID { return c.Metadata.Leadership().Leader },
 		logger:      n.logger,
 	}
-	if c.Metadata.Rebuilding() != nil {
+	if c.Metadata.Joining() && !n.Joining() { // its metadata was damaged
 		m.joins.seeds = n.knownOthers() // the request makes the controller look at the replica
 	} else if n.settings.Join == "" && !n.Joining() {
 		m.joins.timeout = joinTimeout
