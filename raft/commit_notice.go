@@ -42,6 +42,8 @@ func (t *groupTransport) awaitCommit(index uint64) bool {
 		case <-news:
 		case <-timeout.C:
 			return false
+		case <-t.ctx.Done():
+			return false
 		}
 	}
 }
