@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -128,16 +129,14 @@ func TestWriteRepairsTheFile(t *testing.T) {
 	}
 }
 
-func TestFaultDuringAWriteIsAnError(t *testing.T) {
+func TestWriteIsRepeatedAfterAFault(t *testing.T) {
 	o := newOwner(t)
-	err := o.Write(nil, func() error {
-		must(t, os.Truncate(o.Path, 0))
-		return putAll(o.DB, nil)
-	})
-	if !errors.Is(err, ErrDamaged) {
-		t.Fatal(err)
-	}
-	must(t, o.put("later"))
+	truncate := sync.OnceFunc(func() { must(t, os.Truncate(o.Path, 0)) })
+	must(t, o.Write(nil, func() error {
+		truncate()
+		return putAll(o.DB, map[string]string{"key": "value"})
+	}))
+	o.content["key"] = "value"
 	o.checkFile(t)
 }
 

@@ -114,6 +114,13 @@ func (f *File[DB]) Write(keys [][]byte, commit func() error) error {
 		return fmt.Errorf("write %s: %w", f.Path, fs.ErrClosed)
 	}
 	slices.SortFunc(keys, bytes.Compare)
+	if err := f.write(keys, commit); f.file != nil || !errors.Is(err, ErrDamaged) {
+		return err
+	}
+	return f.write(keys, commit) // bbolt has panicked, so this writes the file anew first
+}
+
+func (f *File[DB]) write(keys [][]byte, commit func() error) error {
 	if f.file == nil || f.transaction == 0 || f.Damage() != nil || f.check(keys) != nil {
 		if _, err := f.Scrub(); err != nil {
 			return err
@@ -137,7 +144,8 @@ func (f *File[DB]) check(keys [][]byte) error {
 	return cmp.Or(err, info.Flaw)
 }
 
-// guard turns a panic or a fault of bbolt into an error. The damage is then younger than the check.
+// guard turns a panic or a fault of bbolt into an error. The damage may be younger than the check, or be
+// the name of a bucket.
 func (f *File[DB]) guard(commit func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
