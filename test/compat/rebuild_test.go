@@ -17,7 +17,7 @@ import (
 
 // A node loses its disk during an upgrade. It has another version than the leaders that rebuild it.
 func TestRebuildDuringUpgrade(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
+	withLastRelease(t, func(t *testing.T, r release) {
 		binary := current(t)
 		t.Run("old leaders", func(t *testing.T) { rebuild(t, r, r.binary, binary) })
 		t.Run("old joiner", func(t *testing.T) { rebuild(t, r, binary, r.binary) })

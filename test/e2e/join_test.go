@@ -219,7 +219,7 @@ func TestControllerIsRemoved(t *testing.T) {
 }
 
 // TestPeersOfAnotherCluster starts a node with the --peers of another cluster by mistake. The node
-// ends, and its data stays as it was.
+// serves nobody, and its data stays as it was.
 func TestPeersOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	c, other := start(t, 3), start(t, 3)
@@ -230,10 +230,8 @@ func TestPeersOfAnotherCluster(t *testing.T) {
 	must(t, mistaken.Kill())
 	mistaken.Argv = append(mistaken.Argv, "--data-dir", lost.DataDir)
 	must(t, mistaken.Process.Start())
-	eventually(t, "it says what is wrong, and ends", func() bool {
-		text, err := os.ReadFile(mistaken.Log)
-		return err == nil && strings.Contains(string(text), "belongs to another cluster") && !mistaken.Running()
-	})
+	awaitRefusal(t, mistaken, "belongs to another cluster")
+	must(t, mistaken.Kill())
 	mistaken.Argv = mistaken.Argv[:len(mistaken.Argv)-2]
 	must(t, other.Restore(within(t), mistaken))
 	must(t, c.Restore(within(t), lost))

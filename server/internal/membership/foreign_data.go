@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"balsa/internal/timers"
 	"balsa/raft"
@@ -71,6 +72,9 @@ func (n *Node) namedOthers() []string {
 // WatchCluster returns an error if the data directory belongs to another cluster than the nodes
 // that the settings name. It warns of other strangers among them. It asks until it knows, or until
 // ctx ends. It closes asked after the first round that found no fault.
+//
+// A node that needs others for a majority, and has none, serves nobody anyway. It only waits, see Foreign:
+// the mistake may be that of the other nodes, which have begun a cluster without their volumes.
 func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error {
 	n := m.node
 	own, others := n.identity.ClusterID, n.namedOthers()
@@ -80,12 +84,24 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 	}
 	p := n.placement()
 	told := map[string]bool{}
-	for first := true; ; first = false {
+	closeAsked := sync.OnceFunc(func() { close(asked) })
+	defer m.foreign.Store(nil)
+	for {
 		answers, failures := askAbout(ctx, n.Dialer, p, others)
 		confirmed, err := p.judge(own, answers)
 		if err != nil {
-			return fmt.Errorf("data directory %s belongs to another cluster: %w: start node %d with its own directory, or correct --peers and --join. "+
-				"If the other nodes have lost their data, keep this directory: it may be the last copy", n.settings.DataDir, err, n.id)
+			err = fmt.Errorf("data directory %s belongs to another cluster: %w: start node %d with its own "+
+				"directory, or correct --peers and --join. If the other nodes lack their data, mount their volumes, "+
+				"and keep this directory: it may be the last copy", n.settings.DataDir, err, n.id)
+			if len(m.metadata.Voters()) <= 1 || m.metadata.Leadership().Leader != raft.NoNode || m.serving() {
+				return err
+			}
+			if m.foreign.Swap(&err) == nil {
+				n.logger.Error("the node waits for its own cluster", "reason", err)
+			}
+		} else {
+			m.foreign.Store(nil)
+			closeAsked()
 		}
 		for _, address := range strangers(own, answers, failures) {
 			if !told[address] {
@@ -94,13 +110,18 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 					"addr", address, "dir", n.settings.DataDir, "cluster", own)
 			}
 		}
-		if first {
-			close(asked)
-		}
-		if confirmed || m.serving() && len(m.metadata.Voters()) > 1 || !timers.Sleep(ctx, joinInterval) {
+		if confirmed || err == nil && m.serving() && len(m.metadata.Voters()) > 1 || !timers.Sleep(ctx, joinInterval) {
 			return nil
 		}
 	}
+}
+
+// Foreign returns the reason why WatchCluster lets the node wait, or nil.
+func (m *Members) Foreign() error {
+	if err := m.foreign.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // AwaitOwnCluster holds back clients while the data may be that of another cluster. It returns
@@ -109,7 +130,7 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 // A node that votes alone needs no other node to get this far. So it waits for the first answers of
 // the others. It also waits while its metadata has never heard of any other node in --peers.
 func (m *Members) AwaitOwnCluster(ctx context.Context, asked <-chan struct{}) bool {
-	if len(m.metadata.Voters()) > 1 {
+	if len(m.metadata.Voters()) > 1 && m.Foreign() == nil {
 		return true
 	}
 	select {

@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -44,6 +45,7 @@ type Members struct {
 	joins      *joins
 	voters     *metadataMembers
 	reassigner *reassigner
+	foreign    atomic.Pointer[error] // see Foreign
 }
 
 // New returns Members that answer the brokers that ask to join. It dials the brokers that this

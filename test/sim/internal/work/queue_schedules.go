@@ -22,9 +22,10 @@ type tick struct {
 }
 
 // createSchedules creates three schedules for each of the next two minutes. The ticks are sends in the
-// history. A plan with a backup or a recovery has none, because there is no model for a restored schedule.
+// history. A plan with a backup, a recovery or reverted snapshots has none, because there is no model for a
+// restored schedule.
 func (q *queueWork) createSchedules(c *Client) error {
-	if !q.Has(plan.Scheduled) || q.Plan.HasBackup() || q.Plan.RecoverAt > 0 {
+	if !q.Has(plan.Scheduled) || q.Plan.HasBackup() || q.Plan.RecoverAt > 0 || q.Plan.RevertGap > 0 {
 		return nil
 	}
 	const each = 3
