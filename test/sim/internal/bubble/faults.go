@@ -91,6 +91,8 @@ func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
 		return then(true, release, n.comeBack(s))
 	case plan.WrongDirectory, plan.OlderDirectory:
 		return n.goAstray(s.Kind)
+	case plan.EmptyMetadata:
+		return n.emptyMetadata()
 	case plan.TakeImage:
 		w.whileStill(func() { n.image.Store(n.copyDisk("image")) })
 		return then(true)

@@ -2,9 +2,12 @@ package bubble
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
+	"os"
 	"time"
 
+	"balsa/raft"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
@@ -33,6 +36,25 @@ func (n *node) goAstray(kind plan.StepKind) healer {
 		n.restartWith(func() {
 			bringBack()
 			n.astray.Store(false)
+		})
+	})
+}
+
+// emptyMetadata restarts a node with an empty metadata file. The healer puts the content back, unless the other
+// nodes have rebuilt the file.
+func (n *node) emptyMetadata() healer {
+	path := func() string { return n.disk.RealPath("metadata", raft.MetadataFile) }
+	var content []byte
+	n.restartWith(func() {
+		var err error
+		content, err = os.ReadFile(path())
+		n.world.must(errors.Join(err, os.Truncate(path(), 0)))
+	})
+	return then(true, func() {
+		n.restartWith(func() {
+			if info, err := os.Stat(path()); err != nil || info.Size() == 0 {
+				n.world.must(os.WriteFile(path(), content, 0o600))
+			}
 		})
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 )
 
 // CopyTo gives another disk the present content of d, as a snapshot of a volume does. No goroutine
@@ -30,4 +31,11 @@ func (d *Disk) SetAside() (bringBack func()) {
 		defer d.mu.Unlock()
 		d.mem, d.real = mem, folder
 	}
+}
+
+// RealPath returns the place of a file that does not go through vfs. It holds until the next process has ended.
+func (d *Disk) RealPath(name ...string) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return filepath.Join(d.real, filepath.Join(name...))
 }

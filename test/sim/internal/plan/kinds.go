@@ -94,11 +94,12 @@ const (
 const (
 	WrongDirectory StepKind = "wrong data directory" // an empty one
 	OlderDirectory StepKind = "older data directory" // that of the last TakeImage
+	EmptyMetadata  StepKind = "emptied metadata file"
 )
 
 // StoryFaults lists the faults that only stories have.
 func StoryFaults() []StepKind {
-	return []StepKind{StallAppends, OldMachine, TakeImage, HangDisk, WrongDirectory, OlderDirectory}
+	return []StepKind{StallAppends, OldMachine, TakeImage, HangDisk, WrongDirectory, OlderDirectory, EmptyMetadata}
 }
 
 // The faults of the archive's store, as some nodes see it. A comment names the meaning of

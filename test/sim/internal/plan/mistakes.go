@@ -23,12 +23,12 @@ func (g *generator) mistakes() {
 
 // HasMistake reports whether the plan has one of these stories.
 func (p *Plan) HasMistake() bool {
-	return p.Has(WrongDirectory) || p.Has(OlderDirectory) || p.RevertGap > 0
+	return p.Has(WrongDirectory) || p.Has(OlderDirectory) || p.Has(EmptyMetadata) || p.RevertGap > 0
 }
 
-// wrongDirectories starts one, two or all nodes on an empty or older directory, one after another as in a
-// rollout. Later each gets its own directory back. All nodes must hear of writes after the image, so nothing
-// disturbs the first seconds.
+// wrongDirectories starts one, two or all nodes on an empty or older directory, or with an empty metadata file,
+// one after another as in a rollout. Later each gets its own files back.
+// All nodes must hear of writes after the image, so nothing disturbs the first seconds.
 func (g *generator) wrongDirectories() {
 	const quiet = 7 * time.Second
 	g.Steps = slices.DeleteFunc(g.Steps, func(s Step) bool {
@@ -37,6 +37,9 @@ func (g *generator) wrongDirectories() {
 	kind := pick(g.Rand, WrongDirectory, OlderDirectory)
 	if g.Grown { // its nodes have --join, with which an empty directory is no mistake but a replacement
 		kind = OlderDirectory
+	}
+	if g.Seed%4 == 0 {
+		kind = EmptyMetadata
 	}
 	if kind == OlderDirectory {
 		g.add(Step{At: g.between(0, 2*time.Second), Kind: TakeImage, Target: AllNodes})

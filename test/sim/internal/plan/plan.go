@@ -143,7 +143,7 @@ func (s Step) String() string {
 		text += fmt.Sprintf(", %d %%", s.Value)
 	case LoseDisk:
 		text += []string{WithoutJoin: ", back without --join", FromImage: ", back from its image"}[s.Value]
-	case WrongDirectory, OlderDirectory:
+	case WrongDirectory, OlderDirectory, EmptyMetadata:
 		text += fmt.Sprintf(", node %d", s.Value)
 	case LoseObjects:
 		text += fmt.Sprintf(", %s", s.Lost)
