@@ -73,7 +73,7 @@ func (n *Node) namedOthers() []string {
 // that the settings name. It warns of other strangers among them. It asks until it knows, or until
 // ctx ends. It closes asked after the first round that found no fault.
 //
-// A node that needs others for a majority, and has none, serves nobody anyway. It only waits, see Foreign:
+// A node that needs others for a majority cannot serve by itself. So it only waits, see Foreign:
 // the mistake may be that of the other nodes, which have begun a cluster without their volumes.
 func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error {
 	n := m.node
@@ -93,7 +93,7 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 			err = fmt.Errorf("data directory %s belongs to another cluster: %w: start node %d with its own "+
 				"directory, or correct --peers and --join. If the other nodes lack their data, mount their volumes, "+
 				"and keep this directory: it may be the last copy", n.settings.DataDir, err, n.id)
-			if len(m.metadata.Voters()) <= 1 || m.metadata.Leadership().Leader != raft.NoNode || m.serving() {
+			if len(m.metadata.Voters()) <= 1 {
 				return err
 			}
 			if m.foreign.Swap(&err) == nil {
@@ -110,7 +110,7 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 					"addr", address, "dir", n.settings.DataDir, "cluster", own)
 			}
 		}
-		if confirmed || err == nil && m.serving() && len(m.metadata.Voters()) > 1 || !timers.Sleep(ctx, joinInterval) {
+		if confirmed || m.serving() && len(m.metadata.Voters()) > 1 || !timers.Sleep(ctx, joinInterval) {
 			return nil
 		}
 	}
