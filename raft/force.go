@@ -56,7 +56,7 @@ func (h *Host) Standing(id GroupID, plog *log.Log, checkpoint log.Checkpoint) (S
 	if err != nil {
 		return Standing{}, err
 	}
-	s := Standing{Joining: stable.has(joiningKey) || lacksStored(stable, plog)}
+	s := Standing{Joining: stable.has(joiningKey) || isOutdated(stable, plog)}
 	s.Term, _ = stable.GetUint64(currentTerm) // 0 if there is none
 	if s.LastIndex, s.LastEpoch = plog.LastEntry(); checkpoint.State == nil {
 		return s, nil

@@ -1,15 +1,13 @@
 package raft
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"balsa/log"
 )
-
-// storedUpToKey has the last durable entry of a replica that has lost files. Files that come back may be
-// copies, which lack the entries that were written to the deleted originals.
-var storedUpToKey = []byte("StoredUpTo")
 
 // Outdate stops a replica whose log has lost files. Host.Open returns ErrOutdated until the log has all
 // its entries again. The only voter opens with any files that are put back, because nobody could rebuild it.
@@ -21,30 +19,50 @@ func (g *Group) Outdate(reason error) error {
 	return nil
 }
 
-// noteLostFiles stores how far the log went, if the replica has stopped because of lost files. An append
-// may have met the failed log before Outdate was called.
+// noteLostFiles stores the last durable entry under outdatedKey, if the replica has stopped because of lost
+// files. Files that come back may be older copies. An append may have met the failed log before Outdate was
+// called.
 func (g *Group) noteLostFiles() {
 	if !errors.Is(g.outReason, ErrOutdated) && !errors.Is(g.plog.Failed(), log.ErrCorrupt) {
 		return
 	}
-	if err := g.votes.SetUint64(storedUpToKey, uint64(g.plog.DurableIndex())); err != nil {
+	if err := g.votes.Set(outdatedKey, entryMark(g.plog, g.plog.DurableIndex())); err != nil {
 		g.logger.Error("cannot note that a replica has lost files", "err", err)
 	}
 }
 
-// lacksStored reports whether a log ends before the entries that it had when it lost files.
-func lacksStored(stable *stableStore, plog *log.Log) bool {
-	stored, _ := stable.GetUint64(storedUpToKey) // 0 if there is none
-	return uint64(plog.LastIndex()) < stored
+// markBytes is the size of an entryMark.
+const markBytes = 16
+
+// entryMark names an entry by its index and its epoch. The index alone would not do: an older copy may be
+// longer, with entries that a later leader has replaced.
+func entryMark(plog *log.Log, index log.Index) []byte {
+	epoch := plog.PrevEpoch()
+	for _, e := range plog.Epochs() {
+		if e.Index <= index {
+			epoch = e.Epoch
+		}
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(index)), uint64(epoch))
 }
 
-// checkOutdated returns ErrOutdated if a log may lack entries that the replica has acknowledged.
+// isOutdated reports whether a log may lack entries that the replica has acknowledged.
+func isOutdated(stable *stableStore, plog *log.Log) bool {
+	mark, err := stable.Get(outdatedKey)
+	if len(mark) != markBytes {
+		return err == nil
+	}
+	index := log.Index(binary.BigEndian.Uint64(mark))
+	return plog.LastIndex() < index || !bytes.Equal(entryMark(plog, index), mark)
+}
+
+// checkOutdated returns ErrOutdated if isOutdated.
 func checkOutdated(stable *stableStore, plog *log.Log) error {
 	switch {
-	case stable.has(outdatedKey) || lacksStored(stable, plog):
+	case isOutdated(stable, plog):
 		return ErrOutdated
-	case stable.has(storedUpToKey):
-		return stable.unset(storedUpToKey) // a later leader may remove uncommitted entries
+	case stable.has(outdatedKey):
+		return stable.unset(outdatedKey) // a later leader may remove uncommitted entries
 	}
 	return nil
 }
@@ -61,10 +79,10 @@ func (h *Host) Salvage(id GroupID) error {
 	if err != nil {
 		return err
 	}
-	if stable.has(storedUpToKey) {
+	if stable.has(outdatedKey) && !stable.has(joiningKey) {
 		if err := h.stable.markJoiners([]GroupID{id}, false); err != nil {
 			return err
 		}
 	}
-	return errors.Join(stable.unset(storedUpToKey), stable.unset(outdatedKey))
+	return stable.unset(outdatedKey)
 }

@@ -13,7 +13,8 @@ import (
 // the replica is rebuilt. The log stays until then, because it may be the last copy.
 var ErrOutdated = fmt.Errorf("%w in part: it is an older copy, or has lost files", ErrLostLog)
 
-// outdatedKey marks such a replica in the term store. It comes with the mark of a joiner.
+// outdatedKey marks such a replica in the term store. If its value is an entryMark, a log with that entry is
+// complete. Release 0.5 ignores the value, and so opens no log.
 var outdatedKey = []byte("Outdated")
 
 // Rejoin turns a data directory that its cluster refuses into a new one, which joins the cluster. logs
