@@ -110,6 +110,25 @@ func (img *Image) Deleted(topic TopicID) bool {
 	return false
 }
 
+// backupTombstones is the length of each list in a backup.
+const backupTombstones = 64
+
+// BackupSnapshot is Snapshot with only the latest tombstones, because a backup repeats it with each change. A
+// restored cluster has no logs of deleted topics, only the groups' offsets of the very last ones.
+func (img *Image) BackupSnapshot() []byte {
+	short := *img
+	for _, l := range []**tombstoneList{&short.tombstones.durable, &short.tombstones.exclusive} {
+		var latest []tombstone
+		for t := range (*l).all() {
+			if latest = append(latest, t); len(latest) == backupTombstones {
+				break
+			}
+		}
+		*l = newTombstoneList(latest)
+	}
+	return short.Snapshot()
+}
+
 // tombstonesGroup names the record that carries the tombstones in a snapshot. That record removes a config
 // which no group has, and the config's name holds the data. Releases that know no tombstones refuse a
 // new kind of record, but apply this one without effect.

@@ -60,3 +60,16 @@ func TestRecordOfTombstonesHasNoEffect(t *testing.T) {
 		t.Error("the record has changed the image")
 	}
 }
+
+func TestBackupHasOnlyTheLatestTombstones(t *testing.T) {
+	img := churn(NewImage(), maxTombstones)
+	t.Log("bytes with all tombstones:", len(img.Snapshot()))
+	b := img.BackupSnapshot()
+	restored, err := RestoreImage(b)
+	if err != nil || len(b) > 2<<10 || !restored.Deleted(numbered(maxTombstones-backupTombstones)) {
+		t.Errorf("%d bytes, %v", len(b), err)
+	}
+	if !img.Deleted(numbered(0)) {
+		t.Error("the image has changed")
+	}
+}

@@ -272,7 +272,7 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 			tiered.topics = append(tiered.topics, id)
 		}
 	}
-	parts := withTable(&metadataTable{image.Snapshot()}, withTable(&tiered, nil))
+	parts := withTable(&metadataTable{image.BackupSnapshot()}, withTable(&tiered, nil))
 	err := w.put(ctx, newName(at, w.Node, 0, kindMetadata), parts)
 	if err == nil && (suspect || at-last.retentionTime >= w.Retention.snapshotAge().Milliseconds()) {
 		if err = w.Retention.write(ctx, w.Store); err == nil {
