@@ -176,6 +176,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		Rejoining:         s.identity.Joining(),
 		QueueSegmentBytes: s.storage.disk.QueueSegment(),
 		OnLeadership:      s.leadershipChanged,
+		Leader:            leaders.Leader,
 		Verdict:           s.guard.verdict,
 		Latest:            s.machine.Image,
 		Stale:             s.staleMetadata,

@@ -15,6 +15,7 @@ import (
 type KeptLog struct {
 	Dir   string
 	Bytes int64
+	moved bool // the metadata records a move, but see Manager.awaitsLeader
 }
 
 // KeptLogs returns the kept logs, the largest first. It does not touch the disk. The caller must not
@@ -26,17 +27,19 @@ func (m *Manager) KeptLogs() []KeptLog {
 	return nil
 }
 
-// setKept replaces the kept logs by those with the given names. The caller holds m.syncing.
-func (m *Manager) setKept(names []string) {
+// setKept replaces the kept logs, and fills in their sizes. The caller holds m.syncing.
+func (m *Manager) setKept(kept []KeptLog) {
 	before := map[string]bool{}
 	for _, k := range m.KeptLogs() {
 		before[k.Dir] = true
 	}
-	var kept []KeptLog
-	for _, name := range names {
-		k := KeptLog{Dir: path.Join(m.logsDir, name)}
-		k.Bytes = m.sizeOf(k.Dir)
-		if kept = append(kept, k); !before[k.Dir] {
+	for i := range kept {
+		k := &kept[i]
+		switch k.Bytes = m.sizeOf(k.Dir); {
+		case before[k.Dir]:
+		case k.moved:
+			m.Logger.Info("keeping the log of a moved replica until its partition has a leader", "dir", k.Dir)
+		default:
 			m.Logger.Warn("keeping a log that the metadata does not explain: see `balsa doctor`",
 				"dir", k.Dir, "bytes", k.Bytes)
 		}
@@ -45,12 +48,13 @@ func (m *Manager) setKept(names []string) {
 	m.kept.Store(&kept)
 }
 
-// keptChanged reports whether a kept log has been deleted by hand, or assigned to this node.
+// keptChanged reports whether a kept log has been deleted by hand, assigned to this node, or may go now.
 func (m *Manager) keptChanged() bool {
 	return slices.ContainsFunc(m.KeptLogs(), func(k KeptLog) bool {
 		id, _ := raft.ParseGroupID(path.Base(k.Dir))
 		_, err := m.FS.ReadDir(k.Dir)
-		return errors.Is(err, fs.ErrNotExist) || assigned(m.image.Load(), id, m.Node)
+		image := m.image.Load()
+		return errors.Is(err, fs.ErrNotExist) || assigned(image, id, m.Node) || k.moved && !m.awaitsLeader(image, id)
 	})
 }
 

@@ -70,3 +70,38 @@ func TestRemovalInASnapshotFreesTheSpace(t *testing.T) {
 		}
 	}
 }
+
+// The metadata may be a copy from before the replica has moved back.
+func TestMovedLogStaysUntilAnotherReplicaLeads(t *testing.T) {
+	f := newFixture(t, nil)
+	moved := cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1}
+	f.stop()
+	f.image = f.image.Apply(99, []cluster.Record{cluster.PartitionChanged{Topic: topicID, Partition: moved}})
+	f.start()
+	var leader raft.NodeID
+	f.manager.Leader = func(cluster.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: leader} }
+	for _, leader = range []raft.NodeID{raft.NoNode, 1} {
+		f.must(f.manager.RemoveOrphans(f.image))
+		if len(f.onDisk()) == 0 || len(f.manager.KeptLogs()) != 1 || f.manager.keptChanged() {
+			t.Fatalf("leader %d: on disk %v, kept logs %v", leader, f.onDisk(), f.manager.KeptLogs())
+		}
+	}
+	if leader = 2; !f.manager.keptChanged() {
+		t.Error("the leader is not noticed")
+	}
+	if f.manager.retryRemovals(); len(f.onDisk()) > 0 {
+		t.Errorf("left on disk: %v", f.onDisk())
+	}
+}
+
+func TestRunningNodeKeepsALogThatTheMetadataLoses(t *testing.T) {
+	elsewhere := cluster.Topic{ID: topicID, Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{2}}}}
+	for _, older := range [][]cluster.Record{nil, {cluster.TopicCreated{Topic: elsewhere}}} {
+		f := newFixture(t, nil)
+		f.must(f.manager.RemoveOrphans(f.image))
+		f.manager.Sync(cluster.NewImage().Apply(99, older))
+		if len(f.onDisk()) == 0 || len(f.manager.KeptLogs()) != 1 || len(f.manager.Groups()) > 0 {
+			t.Errorf("%v: on disk %v, kept logs %v", older, f.onDisk(), f.manager.KeptLogs())
+		}
+	}
+}

@@ -39,7 +39,7 @@ type Shards interface {
 }
 
 // ManagerConfig configures a Manager. All fields but OpenFiles, Journal, Budget, Call,
-// QueueSegmentBytes, OnLeadership, Verdict, Latest, Stale, Bounds, Archive and Restore are required.
+// QueueSegmentBytes, OnLeadership, Leader, Verdict, Latest, Stale, Bounds, Archive and Restore are required.
 type ManagerConfig struct {
 	Node           raft.NodeID
 	Dir            string // the data directory
@@ -66,6 +66,8 @@ type ManagerConfig struct {
 	// OnLeadership is called for every leadership change of a local replica, in order for each
 	// replica. It must not block. A broker passes it on to leadership.Table.Changed.
 	OnLeadership func(raft.GroupID, raft.Leadership)
+	// Leader returns the last known leader of a partition. Nil: each partition counts as led.
+	Leader func(topic cluster.TopicID, partition int32) raft.Leadership
 	// Verdict returns the broker's rights for a share group on a topic. Nil: it has all.
 	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
 	// Latest returns the node's newest metadata. Sync may be seconds behind while it opens replicas, but

@@ -478,7 +478,7 @@ func TestDeletedTopicLeavesNothing(t *testing.T) {
 	if err := f.manager.RemoveOrphans(f.image); err != nil {
 		t.Fatal(err)
 	}
-	f.image = cluster.NewImage()
+	f.image = f.image.Apply(99, []cluster.Record{cluster.TopicDeleted{ID: topicID}})
 	f.manager.Sync(f.image)
 	if _, err := f.manager.Get(topicID, 0); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.Errorf("a deleted partition: %v", err)

@@ -26,6 +26,7 @@ const (
 // replicas that were set aside: the disk may be full because of them.
 func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.TopicChange) {
 	removed := map[raft.GroupID]*localReplica{} // nil for a replica that was set aside
+	ordered := map[raft.GroupID]bool{}
 	m.mu.Lock()
 	for _, c := range changes {
 		if c.Before == nil {
@@ -38,7 +39,9 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 			}
 			r, aside := m.replicas[id], m.aside[id].reason != nil
 			if r != nil || aside {
-				removed[id] = r
+				if removed[id] = r; wasOrdered(image, c, n) {
+					ordered[id] = true
+				}
 			}
 			delete(m.replicas, id)
 			delete(m.aside, id)
@@ -46,10 +49,11 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 	}
 	m.mu.Unlock()
 	_ = inParallel(removeConcurrency, slices.Collect(maps.Keys(removed)), func(id raft.GroupID) error {
-		err := m.remove(image, id, removed[id])
+		discard := m.mayDelete && ordered[id]
+		err := m.remove(image, id, removed[id], discard)
 		if err != nil {
 			m.Logger.Error("could not remove a replica", "group", id, "err", err)
-			if m.mayDelete {
+			if discard {
 				m.mu.Lock()
 				m.unremoved[id] = true
 				m.mu.Unlock()
@@ -57,6 +61,18 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 		}
 		return err
 	})
+	if m.mayDelete && len(ordered) < len(removed) {
+		_ = m.removeOrphans(image) // it names the logs that stay; the next retention check repeats it
+	}
+}
+
+// wasOrdered reports whether a change deletes a topic or moves a partition. Otherwise the metadata has lost
+// the topic or an earlier move, as in a recovery.
+func wasOrdered(image *cluster.Image, c cluster.TopicChange, n int) bool {
+	if c.After == nil {
+		return image.Deleted(c.Before.ID)
+	}
+	return n < len(c.After.Partitions) && c.After.Partitions[n].Epoch > c.Before.Partitions[n].Epoch
 }
 
 // retryRemovals repeats RemoveOrphans, if that has been called. It deletes the data that failed removals
@@ -69,20 +85,20 @@ func (m *Manager) retryRemovals() {
 	}
 }
 
-// remove closes a replica, unless it is nil, and deletes its data. While m.mayDelete is false it
-// leaves the data to RemoveOrphans.
-func (m *Manager) remove(image *cluster.Image, id raft.GroupID, r *localReplica) error {
+// remove closes a replica, unless it is nil. It deletes the data if discard is set, and otherwise leaves it
+// to removeOrphans.
+func (m *Manager) remove(image *cluster.Image, id raft.GroupID, r *localReplica, discard bool) error {
 	var err error
 	if r != nil && r.plog.Ephemeral() {
 		return r.close(m.Shards)
 	}
 	if r != nil {
-		if m.mayDelete {
+		if discard {
 			r.plog.Discard() // so that closing it makes nothing durable
 		}
 		err = r.close(m.Shards)
 	}
-	if m.mayDelete {
+	if discard {
 		err = errors.Join(err, m.discard(id, m.forgetting(image, id)))
 	}
 	return err
@@ -154,14 +170,14 @@ func (m *Manager) removeOrphans(image *cluster.Image) error {
 	})
 	recorded := sync.OnceValue(func() func(raft.GroupID) bool { return image.Removed(m.Node) })
 	var removed []raft.GroupID
-	var kept []string
+	var kept []KeptLog
 	for _, name := range names {
 		switch id, ok := raft.ParseGroupID(name); {
 		case !ok || m.lookup(id) != nil || assigned(image, id, m.Node):
-		case m.unremoved[id] || recorded()(id):
+		case m.unremoved[id] || recorded()(id) && !m.awaitsLeader(image, id):
 			removed = append(removed, id)
 		default:
-			kept = append(kept, name)
+			kept = append(kept, KeptLog{Dir: path.Join(m.logsDir, name), moved: recorded()(id)})
 		}
 	}
 	m.setKept(kept)
@@ -173,6 +189,13 @@ func (m *Manager) removeOrphans(image *cluster.Image) error {
 		clear(m.unremoved)
 	}
 	return errs
+}
+
+// awaitsLeader reports whether a partition exists, and none of its replicas is known to have led it. The
+// record of a move then proves nothing: the metadata may be an older copy, which lacks a move back.
+func (m *Manager) awaitsLeader(image *cluster.Image, id raft.GroupID) bool {
+	p, exists := image.Partition(id.Topic, id.Partition)
+	return exists && m.Leader != nil && !slices.Contains(p.Replicas, m.Leader(id.Topic, id.Partition).Leader)
 }
 
 // ForgetDeleted removes groups from the term store if the metadata records the deletion of their topic.
