@@ -20,6 +20,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/boltfile"
+	"balsa/log/vfs"
 )
 
 const (
@@ -115,6 +116,9 @@ func (s *storedSnapshot) write(dir string, logger *slog.Logger) (name string, er
 	sink, err := files.Create(hraft.SnapshotVersionMax, s.Index, s.Term, s.Configuration, s.ConfigurationIndex, trans)
 	if err == nil {
 		err = metadataSnapshot(s.state).Persist(sink)
+	}
+	if err == nil { // the library syncs neither the names of the two files, nor that of snapshotsDir
+		err = errors.Join(vfs.OS{}.SyncDir(filepath.Join(dir, snapshotsDir, sink.ID())), vfs.OS{}.SyncDir(dir))
 	}
 	if err != nil {
 		return "", fmt.Errorf("write a metadata snapshot: %w", err)

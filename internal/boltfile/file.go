@@ -43,10 +43,14 @@ type File[DB io.Closer] struct {
 	damage      atomic.Pointer[error]
 }
 
-// Open opens a file that Read has found flawless.
+// Open opens a file that Read has found flawless, and makes its name durable.
 func (f *File[DB]) Open() (err error) {
 	dir, err := os.Stat(filepath.Dir(f.Path))
 	if err != nil {
+		return err
+	}
+	// Otherwise a power cut could remove the file, or bring back the one that it has replaced.
+	if err := errors.Join(fsync(filepath.Dir(f.Path)), fsync(filepath.Dir(filepath.Dir(f.Path)))); err != nil {
 		return err
 	}
 	var file *os.File
@@ -78,10 +82,6 @@ func (f *File[DB]) Replace(keep bool) error {
 	}
 	_ = f.close() // that file is given up
 	if err := os.Rename(fresh, f.Path); err != nil {
-		return err
-	}
-	// Without these a power cut could remove the whole file.
-	if err := errors.Join(fsync(filepath.Dir(f.Path)), fsync(filepath.Dir(filepath.Dir(f.Path)))); err != nil {
 		return err
 	}
 	return f.Open()
