@@ -271,6 +271,17 @@ func TestOpenTermStoreSurvivesDamage(t *testing.T) {
 	noError(t, d.Close())
 }
 
+// Without keys a write reads the whole file, so each joiner and each deletion would cost as much as all groups.
+func TestDeletionOfTermsNamesItsKeys(t *testing.T) {
+	t.Parallel()
+	d, _ := filledTerms(t)
+	tx := d.content.Load().begin()
+	if tx.deleteGroup(GroupID{Partition: 8}); len(tx.keys()) != 1 {
+		t.Errorf("got the keys %q", tx.keys())
+	}
+	noError(t, d.Close())
+}
+
 func TestTermStoreSurvivesADowngrade(t *testing.T) {
 	t.Parallel()
 	d, path := filledTerms(t)

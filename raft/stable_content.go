@@ -56,7 +56,6 @@ type stableTx struct {
 	tree    *iradix.Txn
 	sum     uint64
 	changed [][]byte // keys of tree
-	deletes bool
 }
 
 func (c *stableContent) begin() *stableTx { return &stableTx{tree: c.tree.Txn(), sum: c.sum} }
@@ -74,7 +73,7 @@ func (tx *stableTx) put(bucket string, key, value []byte) {
 func (tx *stableTx) delete(bucket string, key []byte) {
 	k := treeKey(bucket, key)
 	if before, ok := tx.tree.Delete(k); ok {
-		tx.sum, tx.changed, tx.deletes = tx.sum-keySum(k, before.([]byte)), append(tx.changed, k), true
+		tx.sum, tx.changed = tx.sum-keySum(k, before.([]byte)), append(tx.changed, k)
 	}
 }
 
@@ -84,9 +83,6 @@ func (tx *stableTx) deleteGroup(id GroupID) {
 
 // keys returns the argument for boltfile.File.Write.
 func (tx *stableTx) keys() [][]byte {
-	if tx.deletes {
-		return nil
-	}
 	keys := make([][]byte, len(tx.changed))
 	for i, k := range tx.changed {
 		_, keys[i], _ = bytes.Cut(k, []byte{0})

@@ -106,9 +106,8 @@ func fsync(path string) error {
 	return errors.Join(file.Sync(), file.Close())
 }
 
-// Write calls commit, which commits one transaction on DB. keys has the keys that it puts. It must be nil if
-// commit deletes a key, because bbolt then reads the neighbouring pages too. The owner changes its memory
-// only after Write has succeeded.
+// Write calls commit, which commits one transaction on DB. keys has the keys that it puts or deletes. If it
+// is nil, the whole file is checked first. The owner changes its memory only after Write has succeeded.
 func (f *File[DB]) Write(keys [][]byte, commit func() error) error {
 	if f.dir == nil {
 		return fmt.Errorf("write %s: %w", f.Path, fs.ErrClosed)

@@ -2,8 +2,11 @@ package boltfile
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -46,5 +49,28 @@ func changeRange(t *testing.T, random *rand.Rand, b *bbolt.Bucket) {
 		} else {
 			must(t, b.Put(key, make([]byte, random.IntN(64)<<(random.IntN(200)/199*10))))
 		}
+	}
+}
+
+// A deletion may merge a page with the one on either side.
+func TestCheckReadsTheNeighboursOfAKey(t *testing.T) {
+	o := newOwner(t)
+	for i := range 20_000 {
+		o.content[fmt.Sprintf("many%05d", i)] = "a value that fills the pages"
+	}
+	must(t, o.Replace(false))
+	var seen []string
+	info, err := read(o.file, [][]byte{[]byte("many10000")}, func(_ string, key, _ []byte) error {
+		seen = append(seen, string(key))
+		return nil
+	})
+	perPage := os.Getpagesize() / 2 / (elementLen + len("many10000") + len(o.content["many10000"]))
+	for _, key := range []int{10_000 - perPage + 1, 10_000, 10_000 + perPage - 1} {
+		if !slices.Contains(seen, fmt.Sprintf("many%05d", key)) {
+			t.Errorf("key %d was not read", key)
+		}
+	}
+	if err != nil || info.Bytes > int64(16*os.Getpagesize()) {
+		t.Errorf("read %d bytes: %v", info.Bytes, err)
 	}
 }

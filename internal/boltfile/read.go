@@ -74,7 +74,7 @@ type reader struct {
 	meta
 	file  *os.File
 	size  uint64
-	keys  [][]byte // sorted; if not nil, only the pages on the way to these keys are read
+	keys  [][]byte // sorted; if not nil, only the pages on the way to these keys, and their neighbours, are read
 	visit Visit    // may be nil
 	used  map[uint64]bool
 }
@@ -252,7 +252,7 @@ func (r *reader) tree(bucket string, id uint64, first, limit []byte) error {
 		if i+1 < n {
 			below = elements[i+1].key
 		}
-		if bucket == "" || r.wants(e.key, below, i == 0) {
+		if bucket == "" || r.wants(elements, i, limit) {
 			if err := r.tree(bucket, e.child, e.key, below); err != nil {
 				return err
 			}
@@ -261,16 +261,21 @@ func (r *reader) tree(bucket string, id uint64, first, limit []byte) error {
 	return nil
 }
 
-// wants reports whether one of r.keys leads to a child. The first child also gets the lower keys.
-func (r *reader) wants(from, below []byte, isFirst bool) bool {
+// wants reports whether one of r.keys leads to a child of a branch, or to one beside it: after a deletion
+// bbolt may merge the two. The first child also gets the lower keys. limit is that of the branch.
+func (r *reader) wants(children []element, child int, limit []byte) bool {
 	if r.keys == nil {
 		return true
 	}
-	i := 0
-	if !isFirst {
-		i, _ = slices.BinarySearchFunc(r.keys, from, bytes.Compare)
+	var first []byte
+	if child > 1 {
+		first = children[child-1].key
 	}
-	return i < len(r.keys) && (below == nil || bytes.Compare(r.keys[i], below) < 0)
+	if child+2 < len(children) {
+		limit = children[child+2].key
+	}
+	i, _ := slices.BinarySearchFunc(r.keys, first, bytes.Compare)
+	return i < len(r.keys) && (limit == nil || bytes.Compare(r.keys[i], limit) < 0)
 }
 
 func (r *reader) leaf(bucket string, elements []element) error {
