@@ -40,7 +40,7 @@ func (s *Server) openMetadata() error {
 		if !s.identity.KnowsOthers() {
 			return fmt.Errorf("%w. This node knows no other node that has the metadata, and has changed nothing. "+
 				"Put a good copy of the folder metadata back, or restore a backup into an empty directory with "+
-				"`balsa restore`", damage)
+				"`balsa restore`; without either, see docs/cluster.md#damaged-metadata", damage)
 		}
 		s.logger.Error("this node's metadata is damaged", "err", damage, "remedy", rebuildRemedy)
 	}

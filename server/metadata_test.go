@@ -47,6 +47,30 @@ func TestSingleNodeWaitsForAGoodFile(t *testing.T) {
 	}
 }
 
+// docs/cluster.md tells the operator to copy the other page.
+func TestSingleNodeGivesUpItsLastWriteByHand(t *testing.T) {
+	size := os.Getpagesize()
+	for _, name := range []string{filepath.Join(membership.MetadataDir, raft.MetadataFile), raft.StableFile} {
+		for page := range 2 {
+			dir := t.TempDir()
+			path, err := filepath.Join(dir, name), runOnce(t, dir, 1)
+			b, readErr := os.ReadFile(path)
+			if err := errors.Join(err, readErr); err != nil {
+				t.Fatal(err)
+			}
+			clear(b[page*size:][:512])
+			s := fmt.Sprint(errors.Join(os.WriteFile(path, b, 0o600), runOnce(t, dir, 1)))
+			if !strings.Contains(s, fmt.Sprintf("page %d has", page)) || !strings.Contains(s, "#damaged-metadata") {
+				t.Errorf("page %d of %s: %s", page, name, s)
+			}
+			copy(b[page*size:][:size], b[(1-page)*size:])
+			if err := errors.Join(os.WriteFile(path, b, 0o600), runOnce(t, dir, 1)); err != nil {
+				t.Errorf("with a copy of the other page for page %d of %s: %v", page, name, err)
+			}
+		}
+	}
+}
+
 func TestFirstStartThatCrashedIsRepeated(t *testing.T) {
 	dir := t.TempDir()
 	err := os.Mkdir(filepath.Join(dir, membership.MetadataDir), 0o700)

@@ -150,8 +150,12 @@ func (r *reader) readMeta() error {
 		r.meta, r.Flaw = m0, Damagef("page 1 has a wrong checksum")
 	case valid1 && precedes(first, m1):
 		r.meta, r.Flaw = m1, Damagef("page 0 has a wrong checksum")
+	case valid0:
+		return Damagef("page 1 has a wrong checksum, and may have had the last write")
+	case valid1:
+		return Damagef("page 0 has a wrong checksum, and may have had the last write")
 	default:
-		return Damagef("page 0 or 1 has a wrong checksum, so its last transaction is unknown")
+		return Damagef("its first two pages have wrong checksums")
 	}
 	r.Transaction = r.transaction
 	return nil
