@@ -22,13 +22,15 @@ func (s *Server) newMonitor() *health.Monitor {
 		Recheck:  func() { s.manager.CheckAllFiles() },
 		Required: membership.RequiredFiles(),
 		Full:     s.storage.disk.WasFull,
-		Damaged:  func() bool { return s.manager.HasDamage() || s.metadata.Damage() != nil },
+		Damaged:  func() bool { return s.manager.HasDamage() },
 		Stalled:  s.host.Stalled,
 		Peers:    s.peers,
 		Brokers:  func() []raft.NodeID { return s.leaders.Brokers() },
 		Voters:   s.metadata.Voters,
 		Withdraw: s.withdraw,
 		Logger:   s.logger,
+
+		DamagedMetadata: func() bool { return s.metadata.Damage() != nil },
 	})
 }
 

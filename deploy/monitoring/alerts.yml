@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer."
       - alert: BalsaNodeIsolated
-        expr: balsa_isolated == 1 unless on (instance) balsa_disk_unhealthy{condition!~"full|slow|damaged"} == 1
+        expr: balsa_isolated == 1 unless on (instance) balsa_disk_unhealthy{condition!~"full|slow|damaged.*"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:

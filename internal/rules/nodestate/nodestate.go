@@ -27,11 +27,13 @@ const (
 	ReadOnly   Condition = "read_only"
 	Failing    Condition = "failing"
 	Lost       Condition = "lost_files"
+
+	DamagedMetadata Condition = "damaged_metadata" // or the terms and votes
 )
 
 // Faults returns all conditions but Healthy.
 func Faults() []Condition {
-	return []Condition{Slow, Damaged, Unreliable, Full, NoSpace, Hung, ReadOnly, Failing, Lost}
+	return []Condition{Slow, Damaged, DamagedMetadata, Unreliable, Full, NoSpace, Hung, ReadOnly, Failing, Lost}
 }
 
 // Broken reports whether the disk can store nothing at all.
@@ -40,7 +42,9 @@ func (c Condition) Broken() bool {
 }
 
 // AffectsNode reports whether the fault hinders all of a node's work. The others concern single replicas.
-func (c Condition) AffectsNode() bool { return c != Healthy && c != Damaged && c != Unreliable }
+func (c Condition) AffectsNode() bool {
+	return c != Healthy && c != Damaged && c != DamagedMetadata && c != Unreliable
+}
 
 // Predicate completes a sentence that begins with "the disk".
 func (c Condition) Predicate() string {
@@ -51,6 +55,8 @@ func (c Condition) Predicate() string {
 		return "is far slower than those of the other nodes"
 	case Damaged:
 		return "has damaged records"
+	case DamagedMetadata:
+		return "has damaged metadata"
 	case Unreliable:
 		return "fails some reads or writes"
 	case NoSpace:
@@ -77,8 +83,10 @@ func (c Condition) Remedy() string {
 	case Slow:
 		return "find out what else uses that disk: `iostat -x 5`"
 	case Damaged:
-		return "the node's log names the partitions or files; " +
-			"if they are not rebuilt, see docs/cluster.md#damaged-records"
+		return "the node's log names the partitions; if they are not rebuilt, see docs/cluster.md#damaged-records"
+	case DamagedMetadata:
+		return "the node's log names the file, and why it is not rebuilt yet; " +
+			"do not restart the node before you have read docs/cluster.md#damaged-metadata"
 	case Unreliable:
 		return "the node's log names the file and the error; " +
 			"check `df -i`, quotas, permissions, `ulimit -n` and `dmesg`"

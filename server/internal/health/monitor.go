@@ -42,6 +42,8 @@ type Config struct {
 	Full     func() bool // producers are refused for lack of space
 	Damaged  func() bool // partition.Manager.HasDamage
 	Stalled  func() bool // raft.Host.Stalled
+	// DamagedMetadata reports whether raft.Metadata.Damage returns an error.
+	DamagedMetadata func() bool
 	// Recheck is partition.Manager.CheckAllFiles. It is called when required files have come back.
 	Recheck func()
 	Peers   *peer.Peers
@@ -160,7 +162,8 @@ func (m *Monitor) check(ctx context.Context) {
 	m.condition = is
 	m.mu.Unlock()
 	switch {
-	case is == was, is == nodestate.Full, is == nodestate.Damaged: // whoever finds these logs them
+	case is == was, is == nodestate.Full, is == nodestate.Damaged, is == nodestate.DamagedMetadata:
+		// whoever finds these logs them
 	case is != nodestate.Healthy:
 		cause := fmt.Sprint("slowest fsync: ", p.slowest(time.Now()).Round(time.Millisecond))
 		if is == nodestate.Unreliable {
@@ -195,6 +198,8 @@ func (m *Monitor) judge(p *probes, f *failures, was nodestate.Condition) nodesta
 		return nodestate.Full
 	case isSlow(p.fastest(), was == nodestate.Slow, m.others()):
 		return nodestate.Slow
+	case m.config.DamagedMetadata():
+		return nodestate.DamagedMetadata
 	case m.config.Damaged():
 		return nodestate.Damaged
 	case f.recur():

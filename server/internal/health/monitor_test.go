@@ -42,6 +42,10 @@ func withNodes(t *testing.T, name string, test func(*testing.T, []testNode)) {
 				disk.Inject(vfs.Delay(time.Millisecond, vfs.OpSync))
 				m := New(Config{
 					Logs: Watch(disk), Recheck: func() {},
+					DamagedMetadata: func() bool {
+						damaged, _ := disk.Exists("/data/damaged")
+						return damaged
+					},
 					FS: disk, Dir: "/data", Required: []string{"logs"}, Full: never, Stalled: never, Damaged: never,
 					Peers: network.Node(id), Brokers: ids, Voters: ids, Withdraw: func(bool) {},
 					Logger: slog.New(slog.DiscardHandler),
@@ -98,6 +102,11 @@ func TestConditions(t *testing.T) {
 }
 
 func TestSingleFaults(t *testing.T) {
+	withNodes(t, "damaged metadata has its own condition", func(t *testing.T, nodes []testNode) {
+		must(t, nodes[0].disk.MkdirAll("/data/damaged"))
+		time.Sleep(3 * probeInterval)
+		wantFirst(t, nodes, nodestate.DamagedMetadata, false)
+	})
 	withNodes(t, "an outlier changes nothing", func(t *testing.T, nodes []testNode) {
 		nodes[0].disk.Inject(vfs.Delay(4*time.Second, vfs.OpSync).Nth(1), vfs.Fail(vfs.OpWrite).Nth(2))
 		for range 20 {
