@@ -72,6 +72,6 @@ func (f *lazyFile) replaced() bool {
 		return false
 	}
 	open, err := file.Stat()
-	named, errNamed := os.Stat(f.path) //nolint:forbidigo // only the operating system's files have an identity
+	named, errNamed := os.Stat(f.path) // only the operating system's files have an identity
 	return err == nil && errNamed == nil && !os.SameFile(open, named)
 }

@@ -38,9 +38,9 @@ func (c *metadataContent) find(index uint64) (position int, found bool) {
 
 // completeFrom returns the first entry from which the log has no gap, or 0 if it has no entries.
 func (c *metadataContent) completeFrom() uint64 {
-	for i := len(c.entries) - 1; i >= 0; i-- {
-		if i == 0 || c.entries[i-1].Index+1 != c.entries[i].Index {
-			return c.entries[i].Index
+	for i, entry := range slices.Backward(c.entries) {
+		if i == 0 || c.entries[i-1].Index+1 != entry.Index {
+			return entry.Index
 		}
 	}
 	return 0

@@ -49,33 +49,7 @@ type stages struct {
 func (s *Server) Run(ctx context.Context) error {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
-	wg.Go(func() { s.followMetadata(background) })
-	wg.Go(func() { s.runController(background) })
-	wg.Go(func() { s.manager.Run(background) })
-	wg.Go(func() { s.manager.RunCleaner(background) })
-	wg.Go(func() { s.leaders.Run(background, s.stage.ready) })
-	wg.Go(func() { s.clocks.Run(background) })
-	wg.Go(func() { s.members.Run(background) })
-	wg.Go(func() { s.remote.Queues.Run(background) })
-	wg.Go(func() { s.storage.disk.Run(background) })
-	wg.Go(func() { s.storage.health.Run(background) })
-	if s.storage.trash != nil {
-		wg.Go(func() { s.storage.trash.Run(background) })
-	}
-	wg.Go(func() { timers.Every(background, syncsInterval, s.storage.syncs.Mark) })
-	wg.Go(func() { s.runArchive(background) })
-	wg.Go(func() { s.guard.run(background) })
-	wg.Go(func() { s.security.Run(background) })
-	wg.Go(func() { s.tracer.Run(background, s.Version) })
-	wg.Go(func() { s.createAdmin(background) })
-	wg.Go(func() { s.createInitial(background) })
-	wg.Go(func() { s.warnOfPlainSchedules(background) })
-	wg.Go(func() { s.warnOfUnsyncedTopics(background) })
-	wg.Go(func() { s.loadDefinitions(background) })
-	wg.Go(func() { s.runSchedules(background) })
-	wg.Go(func() { s.runHistory(background) })
-	wg.Go(func() { s.frontEnds.push.Run(background) })
-	wg.Go(func() { s.frontEnds.amqp.Run(background) })
+	s.startBackground(background, &wg)
 	// The admin port opens before the clients' ports, so that probes see the start.
 	s.frontEnds.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) })
 	s.metadata.CampaignIfLeaderless()
@@ -127,6 +101,37 @@ func (s *Server) Run(ctx context.Context) error {
 	err = errors.Join(err, halted, foreign, s.prepareRejoin(givenUp), s.Close())
 	s.logger.Info("stopped")
 	return err
+}
+
+// startBackground starts the work that goes on until background ends.
+func (s *Server) startBackground(background context.Context, wg *sync.WaitGroup) {
+	wg.Go(func() { s.followMetadata(background) })
+	wg.Go(func() { s.runController(background) })
+	wg.Go(func() { s.manager.Run(background) })
+	wg.Go(func() { s.manager.RunCleaner(background) })
+	wg.Go(func() { s.leaders.Run(background, s.stage.ready) })
+	wg.Go(func() { s.clocks.Run(background) })
+	wg.Go(func() { s.members.Run(background) })
+	wg.Go(func() { s.remote.Queues.Run(background) })
+	wg.Go(func() { s.storage.disk.Run(background) })
+	wg.Go(func() { s.storage.health.Run(background) })
+	if s.storage.trash != nil {
+		wg.Go(func() { s.storage.trash.Run(background) })
+	}
+	wg.Go(func() { timers.Every(background, syncsInterval, s.storage.syncs.Mark) })
+	wg.Go(func() { s.runArchive(background) })
+	wg.Go(func() { s.guard.run(background) })
+	wg.Go(func() { s.security.Run(background) })
+	wg.Go(func() { s.tracer.Run(background, s.Version) })
+	wg.Go(func() { s.createAdmin(background) })
+	wg.Go(func() { s.createInitial(background) })
+	wg.Go(func() { s.warnOfPlainSchedules(background) })
+	wg.Go(func() { s.warnOfUnsyncedTopics(background) })
+	wg.Go(func() { s.loadDefinitions(background) })
+	wg.Go(func() { s.runSchedules(background) })
+	wg.Go(func() { s.runHistory(background) })
+	wg.Go(func() { s.frontEnds.push.Run(background) })
+	wg.Go(func() { s.frontEnds.amqp.Run(background) })
 }
 
 // stopMonitoring closes the admin port and the management API.

@@ -31,6 +31,16 @@ func probeCreation(fsys vfs.FS, dir string, write bool) error {
 	return errors.Join(err, f.Close(), fsys.Remove(path))
 }
 
+// removeLeftProbes deletes the files that a crash in probeCreation has left in some folders of dir.
+func removeLeftProbes(fsys vfs.FS, dir string, folders []string) {
+	for _, folder := range folders {
+		path := filepath.Join(dir, folder, creationFile)
+		if left, _ := fsys.Exists(path); left {
+			_ = fsys.Remove(path) // the file does no harm, and the next start tries again
+		}
+	}
+}
+
 // failures counts the probes before which an operation on the logs has failed. A single error ends by
 // itself, and the logs repeat the operation.
 type failures struct {

@@ -112,6 +112,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { timers.Every(ctx, checkInterval, func() { m.check(ctx) }) })
+	removeLeftProbes(m.config.FS, m.config.Dir, m.config.Required)
 	var succeeded time.Time // zero after a probe that has failed
 	timers.Every(ctx, probeInterval, func() {
 		if len(m.config.Brokers()) > 1 || time.Since(succeeded) >= aloneInterval || m.config.Logs.latest.Load() != nil {

@@ -43,7 +43,7 @@ func (ids *identities) check(fsys vfs.FS, dir string, required []string, lost bo
 		} else if !exists {
 			return fmt.Errorf("%s: %w", path, fs.ErrNotExist)
 		}
-		info, err := os.Stat(path) //nolint:forbidigo // bbolt keeps these files outside log/vfs
+		info, err := os.Stat(path) // bbolt keeps these files outside log/vfs
 		if err != nil || info.IsDir() {
 			continue
 		}
