@@ -26,12 +26,13 @@ const (
 // replicas that were set aside: the disk may be full because of them.
 func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.TopicChange) {
 	removed := map[raft.GroupID]*localReplica{} // nil for a replica that was set aside
-	ordered := map[raft.GroupID]bool{}
+	ordered := map[raft.GroupID]bool{}          // the metadata records their deletion or move
 	m.mu.Lock()
 	for _, c := range changes {
 		if c.Before == nil {
 			continue
 		}
+		deleted := c.After == nil && image.Deleted(c.Before.ID)
 		for n := range c.Before.Partitions {
 			id := raft.GroupID{Topic: c.Before.ID, Partition: int32(n)}
 			if assigned(image, id, m.Node) {
@@ -39,7 +40,7 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 			}
 			r, aside := m.replicas[id], m.aside[id].reason != nil
 			if r != nil || aside {
-				if removed[id] = r; wasOrdered(image, c, n) {
+				if removed[id] = r; deleted || hasMoved(c, n) {
 					ordered[id] = true
 				}
 			}
@@ -66,13 +67,10 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 	}
 }
 
-// wasOrdered reports whether a change deletes a topic or moves a partition. Otherwise the metadata has lost
-// the topic or an earlier move, as in a recovery.
-func wasOrdered(image *cluster.Image, c cluster.TopicChange, n int) bool {
-	if c.After == nil {
-		return image.Deleted(c.Before.ID)
-	}
-	return n < len(c.After.Partitions) && c.After.Partitions[n].Epoch > c.Before.Partitions[n].Epoch
+// hasMoved reports whether a change gives a partition a later assignment. Otherwise the metadata may have
+// lost one, as in a recovery.
+func hasMoved(c cluster.TopicChange, n int) bool {
+	return c.After != nil && n < len(c.After.Partitions) && c.After.Partitions[n].Epoch > c.Before.Partitions[n].Epoch
 }
 
 // retryRemovals repeats RemoveOrphans, if that has been called. It deletes the data that failed removals
