@@ -86,6 +86,9 @@ func (m *Metadata) start(members []NodeID) error {
 // the replica may have forgotten something.
 func (m *Metadata) openStore(members []NodeID) error {
 	stored, err := readMetadata(m.store.dir, m.store.check)
+	if err == nil {
+		err = stored.checkOwn(m.store.dir, m.host.cluster(), m.store.check.machine)
+	}
 	switch {
 	case err != nil:
 		return err

@@ -152,6 +152,23 @@ func (m *Machine) Verify(b []byte) error {
 	return nil
 }
 
+// ClusterOf returns the id that a snapshot or the payload of an entry gives the cluster, or "".
+func (m *Machine) ClusterOf(b []byte, isSnapshot bool) string {
+	if isSnapshot {
+		if img, err := RestoreImage(b); err == nil {
+			return img.ClusterID
+		}
+		return ""
+	}
+	e, _ := DecodeEntry(b) // Apply reports an entry that cannot be read
+	for _, r := range e.Records {
+		if set, ok := r.(ClusterIDSet); ok {
+			return set.ID
+		}
+	}
+	return ""
+}
+
 // Snapshot implements raft.StateMachine.
 func (m *Machine) Snapshot() []byte { return m.Image().Snapshot() }
 

@@ -146,3 +146,16 @@ func TestLeadershipIsWatched(t *testing.T) {
 		t.Errorf("leadership %+v", l)
 	}
 }
+
+func TestClusterOf(t *testing.T) {
+	m, named := NewMachine(), []Record{ClusterIDSet{ID: "east"}}
+	if id := m.ClusterOf(Entry{Records: named}.Encode(), false); id != "east" {
+		t.Errorf("an entry names %q", id)
+	}
+	if id := m.ClusterOf(NewImage().Apply(1, named).Snapshot(), true); id != "east" {
+		t.Errorf("a snapshot names %q", id)
+	}
+	if id := m.ClusterOf(Entry{Records: []Record{TopicDeleted{}}}.Encode(), false); id != "" {
+		t.Errorf("another entry names %q", id)
+	}
+}
