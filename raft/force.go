@@ -3,6 +3,7 @@ package raft
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	hraft "github.com/hashicorp/raft"
@@ -191,14 +192,18 @@ type Directory struct {
 	// that the cluster's never had. Without it, that log is only shorter.
 	Refused bool `json:"refused,omitempty"`
 	Forked  bool `json:"forked,omitempty"`
+	// Lost says that the refusal comes from a recovery. Objector is the peer that refuses, or NoNode.
+	Lost     bool   `json:"-"`
+	Objector NodeID `json:"-"`
 }
 
 // Directory returns that of this node.
 func (h *Host) Directory() Directory {
 	r := h.roster.current.Load()
-	d := Directory{ID: uint64(r.id), Joining: r.state != directoryMember}
+	d := Directory{ID: uint64(r.id), Joining: r.state != directoryMember, Objector: NoNode}
 	if refusal := h.objections.verdict.Load(); refusal != nil {
-		d.Refused, d.Forked = true, refusal.forked
+		d.Refused, d.Forked, d.Objector = true, refusal.forked, refusal.by
+		d.Lost = errors.Is(refusal.err, givenUpError{})
 	}
 	for _, e := range r.joined {
 		d.Listed, d.Term = d.Listed || e.id == r.id, max(d.Term, e.term)

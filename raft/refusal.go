@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // A node stays out of its cluster while a peer objects to its data directory. Objections are never stored,
@@ -36,15 +37,18 @@ func isRefusal(err error) bool {
 type objection struct {
 	self    clusterNode // this node, in the peer's cluster
 	process uint64      // of the peer
-	entry   rosterEntry // names another directory for this node; may be zero
-	stamp   stamp       // is not covered by this node's own; may be zero
-	forked  bool        // this directory has gone on since it parted from the one with that stamp
+	// heard is when a peer objected that this node has not reached itself. It is zero if it has.
+	heard  time.Time
+	entry  rosterEntry // names another directory for this node; may be zero
+	stamp  stamp       // is not covered by this node's own; may be zero
+	forked bool        // this directory has gone on since it parted from the one with that stamp
 }
 
 // refusal is the result of the objections.
 type refusal struct {
 	err    error
 	forked bool // see Directory.Forked
+	by     NodeID
 }
 
 // judge returns the refusal that follows from an objection, or nil. own is this node's roster, and cluster
@@ -55,9 +59,9 @@ func (o objection) judge(own *roster, cluster string) *refusal {
 	case own.state != directoryMember, cluster != "" && cluster != o.self.cluster:
 		return nil
 	case replaced && cluster == o.self.cluster:
-		return &refusal{own.withEntries(rosterEntries{o.self: o.entry}).check(o.self, own), true}
+		return &refusal{err: own.withEntries(rosterEntries{o.self: o.entry}).check(o.self, own), forked: true}
 	case replaced, own.isCurrent(o.self, o.stamp): // a directory without a cluster is new, and not a replaced one
-		return &refusal{fmt.Errorf("node %d: %w", o.self.node, ErrForgot), o.forked}
+		return &refusal{err: fmt.Errorf("node %d: %w", o.self.node, ErrForgot), forked: o.forked}
 	}
 	return nil
 }
@@ -113,7 +117,7 @@ func (h *Host) examine(peer clusterNode, theirs rosterFrame) (objection, error) 
 // hear records the result of examine. member says that the peer's directory belongs to a cluster.
 //
 // A peer that falls silent takes nothing back: this node and a lagging one could then elect a leader. Only
-// another process of that peer can, and only with data. So an empty disk does not.
+// another process of that peer can, and only with data. So an empty disk does not. But see dropStrangers.
 func (h *Host) hear(from NodeID, said objection, member bool) {
 	o := &h.objections
 	o.mu.Lock()
@@ -121,12 +125,32 @@ func (h *Host) hear(from NodeID, said objection, member bool) {
 	objects := said.stamp.id != 0 || said.entry.replaces(h.roster.current.Load().joined[said.self])
 	switch {
 	case objects:
+		if objected && before.process == said.process && before.heard.IsZero() {
+			said.heard = time.Time{}
+		}
 		o.by[from] = said
 	case member && before.process != said.process:
 		delete(o.by, from)
 	}
 	o.mu.Unlock()
 	if objects || objected {
+		h.weighObjections()
+	}
+}
+
+// dropStrangers ends the objections of silent callers that this node has never reached at a known address. They
+// are copies with addresses of their own, or nodes that were added after a snapshot, and nobody would take their
+// objections back.
+func (h *Host) dropStrangers() {
+	o := &h.objections
+	o.mu.Lock()
+	before := len(o.by)
+	maps.DeleteFunc(o.by, func(_ NodeID, said objection) bool {
+		return !said.heard.IsZero() && time.Since(said.heard) > 2*refusalNews
+	})
+	dropped := len(o.by) < before
+	o.mu.Unlock()
+	if dropped {
 		h.weighObjections()
 	}
 }
@@ -152,12 +176,12 @@ func (h *Host) updateRefusal() bool {
 	defer o.mu.Unlock()
 	var verdict *refusal
 	if err := h.roster.checkSelf(); err != nil { // it was overtaken while it joined
-		verdict = &refusal{err, true}
+		verdict = &refusal{err: err, forked: true, by: NoNode}
 	}
 	for _, from := range slices.Sorted(maps.Keys(o.by)) {
 		r := o.by[from].judge(h.roster.current.Load(), h.cluster())
 		if r != nil && (verdict == nil || !verdict.forked) {
-			verdict = r
+			verdict, r.by = r, from
 		}
 	}
 	before := o.verdict.Swap(verdict)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/internal/wire"
 	"balsa/log/vfs"
 )
 
@@ -95,7 +96,7 @@ func TestRefusalOutlastsItsWitness(t *testing.T) {
 		c.revert(n, images[2])
 		c.down(witness)
 		c.up(behind)
-		time.Sleep(10 * quick.Election)
+		time.Sleep(4 * refusalNews)
 		if c.wantRefusal(n, ErrForgot); behind.group.leads() || n.group.leads() {
 			t.Error("a leader without the acknowledged entries is elected")
 		}
@@ -167,5 +168,23 @@ func TestLostNodesThatReturnStayOut(t *testing.T) {
 				t.Errorf("the lost node %d leads", n.id)
 			}
 		}
+	})
+}
+
+// A stranger calls once with a roster that has given this node up, as a drilled copy of a stopped node does.
+func TestObjectionOfAStrangerEndsWithIt(t *testing.T) {
+	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
+		want := c.write("a", 3)
+		link := newConn(c.dialSilently(t), &buffers{})
+		if _, err := link.greet(hello{from: 4, to: 1, incarnation: 77, offersRoster: true}); err != nil {
+			t.Fatal(err)
+		}
+		theirs := &roster{id: 5, state: directoryMember, joined: rosterEntries{{node: 1}: {term: 9, id: noDirectory}}}
+		_, _ = link.roundTrip(frameRoster, wire.Append(nil, theirs)) // the answer is the refusal
+		if d := c.nodes[0].host.Directory(); !d.Lost || d.Objector != 4 {
+			t.Fatalf("%+v", d)
+		}
+		eventually(t, "the refusal ends", func() bool { return c.nodes[0].host.Refusal() == nil })
+		c.same(append(want, c.write("b", 3)...))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"balsa/internal/wire"
 )
@@ -80,22 +81,25 @@ func (h *Host) checkDirectories(g *greeting) error {
 	return h.Refusal()
 }
 
-// receiveRoster merges the roster in a frame into this node's, and returns it.
-func (h *Host) receiveRoster(peer *hello, body []byte) (*roster, error) {
+// receiveRoster merges the roster in a frame into this node's, and returns it. called says that the peer
+// has opened the connection.
+func (h *Host) receiveRoster(peer *hello, body []byte, called bool) (*roster, error) {
 	theirs, err := decodeRoster(body)
 	if err != nil {
 		return nil, err
 	}
-	return theirs.roster, h.mergeFrame(peer, theirs)
+	return theirs.roster, h.mergeFrame(peer, theirs, called)
 }
 
 // mergeFrame learns the roster and the stamps of a peer. It learns nothing, and returns the reason, if the
 // directory of either node is refused. So a node never stores facts from a history that is not its own.
-func (h *Host) mergeFrame(peer *hello, theirs rosterFrame) error {
+func (h *Host) mergeFrame(peer *hello, theirs rosterFrame, called bool) error {
 	n := h.nodeOf(peer)
 	said, err := h.examine(n, theirs)
 	if err == nil {
-		said.process = peer.incarnation
+		if said.process = peer.incarnation; called {
+			said.heard = time.Now()
+		}
 		h.hear(n.node, said, theirs.stamps.own.id != 0)
 		if theirs.refused {
 			err = fmt.Errorf("node %d: %w", n.node, errRefusedByOthers)
@@ -127,7 +131,7 @@ func (h *Host) greetRoster(c *conn, answer hello) (greeting, error) {
 	if err != nil {
 		return greeting{}, err
 	}
-	theirs, err := h.receiveRoster(&answer, body)
+	theirs, err := h.receiveRoster(&answer, body, false)
 	if err != nil {
 		return greeting{}, err
 	}
@@ -185,7 +189,7 @@ func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err erro
 			return nil, err
 		}
 		defer h.pool.Put(body)
-		if theirs, err = h.receiveRoster(&s.hello, body); isRefusal(err) {
+		if theirs, err = h.receiveRoster(&s.hello, body, false); isRefusal(err) {
 			control.close()
 		}
 		if err != nil {
@@ -214,7 +218,7 @@ func (in *inbound) greetRoster() error {
 	}
 	// A copy of the cluster has its own history, so its roster must not be merged.
 	if err = h.checkSingle(in.caller.hello); err == nil {
-		err = h.mergeFrame(&in.caller.hello, theirs)
+		err = h.mergeFrame(&in.caller.hello, theirs, true)
 	}
 	var refusal error
 	in.caller, refusal = h.acceptDirectory(in.caller.hello, theirs.roster)
@@ -228,7 +232,7 @@ func (in *inbound) greetRoster() error {
 
 // roster answers a later exchange. After a refusal the next greeting tells the peer the reason.
 func (in *inbound) roster(f frame) {
-	_, err := in.host.receiveRoster(&in.caller.hello, f.body)
+	_, err := in.host.receiveRoster(&in.caller.hello, f.body, true)
 	if in.respond(f, in.host.encodedRoster(), err); isRefusal(err) {
 		_ = in.nc.Close() // serve then returns
 	}

@@ -59,7 +59,7 @@ func (s *stampStore) noteWrite() {
 	}
 }
 
-// keepStamps saves the stamps until ctx ends.
+// keepStamps saves the stamps, and lets objections expire, until ctx ends.
 func (h *Host) keepStamps(ctx context.Context) {
 	ticker := time.NewTicker(stampInterval)
 	defer ticker.Stop()
@@ -69,6 +69,7 @@ func (h *Host) keepStamps(ctx context.Context) {
 		case <-h.stamps.urgent:
 		case <-ctx.Done():
 		}
+		h.dropStrangers()
 		h.saveStamps()
 	}
 }

@@ -45,7 +45,7 @@ func (s *Server) watchDirectory(ctx context.Context) *raft.Directory {
 		}
 		refusal, directory := s.host.Refusal(), s.host.Directory()
 		switch {
-		case refusal != nil && directory.Refused && (ordered || s.members.MayRejoin(refusal)):
+		case refusal != nil && directory.Refused && (ordered || s.members.MayRejoin(refusal, directory)):
 			return &directory
 		case refusal != nil:
 			warn("the cluster refuses the data directory", s.refusalAdvice(true))
@@ -83,23 +83,32 @@ func (s *Server) prepareRejoin(givenUp *raft.Directory) error {
 
 // refusalAdvice says why this node waits, and how to end that. Only a trusted reader gets paths and addresses.
 func (s *Server) refusalAdvice(trusted bool) string {
-	refusal, dir, goOn := s.host.Refusal(), "it", "run "+s.recoverCommand(trusted)
+	refusal, d := s.host.Refusal(), s.host.Directory()
+	dir, objector, goOn := "it", "the cluster", "run "+s.recoverCommand(trusted)
 	if trusted {
 		dir = s.config.DataDir
 	}
-	if s.config.Join == "" {
+	if d.Objector != raft.NoNode {
+		objector = fmt.Sprint("node ", d.Objector)
+	}
+	if s.identity.JoinWouldConsent(refusal, d) {
 		goOn += ", or start the node with --join"
 	}
+	problem := fmt.Sprintf("%v, so %s refuses %s.", refusal, objector, dir)
 	switch {
-	case errors.Is(refusal, raft.ErrReplaced):
-		return fmt.Sprintf("%v, so the cluster refuses %s. If another node %d is in use, disable balsa here. "+
-			"To go on with this directory instead, stop that node, and %s", refusal, dir, s.node, goOn)
 	case s.identity.ClusterID() == "":
-		return fmt.Sprintf("node %d has started on an empty data directory, but was a member of a cluster, which "+
-			"refuses %s. If its volume is missing, mount it. If its data is lost, start it with --join", s.node, dir)
+		return fmt.Sprintf("node %d has started on an empty data directory, but is a member of a cluster, so %s "+
+			"refuses %s. If its volume is missing, mount it. If its data is lost, start it with --join",
+			s.node, objector, dir)
+	case d.Lost:
+		return problem + " If that recovery was a rehearsal on a copy, stop the copy, and restart this node if it " +
+			"still waits. Otherwise move this directory away, and start the node with --join"
+	case errors.Is(refusal, raft.ErrReplaced):
+		return fmt.Sprintf("%s If another node %d is in use, disable balsa here. To go on with this directory "+
+			"instead, stop that node, and %s", problem, s.node, goOn)
 	}
-	return fmt.Sprintf("node %d: %v, so the cluster refuses %s. Put the latest directory back, or revert all nodes to "+
-		"snapshots of one moment. To go on with this directory, %s", s.node, raft.ErrForgot, dir, goOn)
+	return problem + " Put the latest directory back, or revert all nodes to snapshots of one moment. " +
+		"To go on with this directory, " + goOn
 }
 
 // awaitsRefusedPeers reports whether the metadata has no leader, and peers run on refused directories.

@@ -11,7 +11,8 @@ import (
 )
 
 // KeptLog is a log that the metadata does not assign to this node, although it records neither a deletion
-// nor a move of it. It may be the only copy of its records, so only an operator deletes it.
+// nor a move of it, or a log that a recovery has passed over. It may be the only copy of its records, so only
+// an operator deletes it.
 type KeptLog struct {
 	Dir   string
 	Bytes int64
@@ -29,14 +30,18 @@ func (m *Manager) KeptLogs() []KeptLog {
 
 // setKept replaces the kept logs, and fills in their sizes. The caller holds m.syncing.
 func (m *Manager) setKept(kept []KeptLog) {
-	before := map[string]bool{}
+	before := map[string]int64{}
 	for _, k := range m.KeptLogs() {
-		before[k.Dir] = true
+		before[k.Dir] = k.Bytes
 	}
 	for i := range kept {
 		k := &kept[i]
-		switch k.Bytes = m.sizeOf(k.Dir); {
-		case before[k.Dir]:
+		bytes, known := before[k.Dir]
+		if !known {
+			bytes = m.sizeOf(k.Dir)
+		}
+		switch k.Bytes = bytes; {
+		case known:
 		case k.moved:
 			m.Logger.Info("keeping the log of a moved replica until its partition has a leader", "dir", k.Dir)
 		default:

@@ -105,3 +105,15 @@ func TestRunningNodeKeepsALogThatTheMetadataLoses(t *testing.T) {
 		}
 	}
 }
+
+func TestForkedLogIsKept(t *testing.T) {
+	f := newFixture(t, nil)
+	_, err := f.produce(records(t, -1, -1, -1, "x"))
+	f.must(err)
+	id := raft.GroupID{Topic: topicID}
+	f.must(f.manager.ClearForked(id))
+	f.restartWith(f.image)
+	if kept := f.manager.KeptLogs(); len(kept) != 1 || kept[0].Bytes == 0 || !f.manager.Group(id).Joining() {
+		t.Errorf("kept logs: %v", kept)
+	}
+}

@@ -171,6 +171,8 @@ func (m *Manager) removeOrphans(image *cluster.Image) error {
 	var kept []KeptLog
 	for _, name := range names {
 		switch id, ok := raft.ParseGroupID(name); {
+		case strings.Contains(name, damagedInfix), strings.Contains(name, forkedInfix):
+			kept = append(kept, KeptLog{Dir: path.Join(m.logsDir, name)})
 		case !ok || m.lookup(id) != nil || assigned(image, id, m.Node):
 		case m.unremoved[id] || recorded()(id) && !m.awaitsLeader(image, id):
 			removed = append(removed, id)

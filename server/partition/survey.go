@@ -20,6 +20,8 @@ type Remains struct {
 	End   log.Offset   `json:"end"`
 	// LastRecord is the timestamp of the last record in ms, or 0 if it is unknown.
 	LastRecord int64 `json:"last_record,omitempty"`
+	// RecordEpoch is the leader epoch of the last record, or 0 if it is unknown.
+	RecordEpoch log.Epoch `json:"record_epoch,omitempty"`
 	// Unreadable is the reason why the log cannot be opened. Damaged says that it never can.
 	Unreadable string `json:"unreadable,omitempty"`
 	Damaged    bool   `json:"damaged,omitempty"`
@@ -92,7 +94,7 @@ func (r *Remains) describeEnd(plog *log.Log) {
 	r.End = plog.NextOffset()
 	if index, _, err := plog.IndexOf(r.End - 1); err == nil {
 		if info, err := plog.Info(index); err == nil {
-			r.LastRecord = max(info.Header.MaxTimestamp, 0)
+			r.LastRecord, r.RecordEpoch = max(info.Header.MaxTimestamp, 0), info.Header.Epoch
 		}
 	}
 }
@@ -125,10 +127,35 @@ func (m *Manager) ClearUnusable(id raft.GroupID, anew bool) error {
 	if occurrence, _ := m.Damaged(id); occurrence == 0 || !anew {
 		return nil
 	}
+	return m.keepAndClear(id, damagedInfix)
+}
+
+// ClearForked empties a replica whose log may have other records than the one from which its group goes on.
+// It keeps the files under another name.
+func (m *Manager) ClearForked(id raft.GroupID) error {
+	m.syncing.Lock()
+	defer m.syncing.Unlock()
+	if r := m.lookup(id); r != nil {
+		m.mu.Lock()
+		delete(m.replicas, id)
+		m.putAside(id, errRebuilding)
+		m.mu.Unlock()
+		if err := r.close(m.Shards); err != nil {
+			return err
+		}
+	}
+	return m.keepAndClear(id, forkedInfix)
+}
+
+// A time follows these in the name of a folder that a recovery has kept.
+const damagedInfix, forkedInfix = ".damaged-", ".forked-"
+
+// keepAndClear renames the folder of a closed replica, and opens an empty one. The caller holds m.syncing.
+func (m *Manager) keepAndClear(id raft.GroupID, infix string) error {
 	dir := path.Join(m.logsDir, id.String())
-	kept := fmt.Sprint(dir, ".damaged-", m.Now().Unix())
+	kept := fmt.Sprint(dir, infix, m.Now().Unix())
 	if err := m.FS.Rename(dir, kept); err == nil {
-		m.Logger.Warn("the files of a damaged replica are kept until you delete them", "dir", kept)
+		m.setKept(append(slices.Clone(m.KeptLogs()), KeptLog{Dir: kept}))
 	} else if !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
@@ -138,6 +165,8 @@ func (m *Manager) ClearUnusable(id raft.GroupID, anew bool) error {
 	if err := m.Host.Leave(id); err != nil {
 		return err
 	}
-	m.openAll(m.image.Load(), []raft.GroupID{id})
+	if image := m.image.Load(); assigned(image, id, m.Node) {
+		m.openAll(image, []raft.GroupID{id})
+	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 var errIsolated = amqp.Errorf(amqp.ConnectionForced,
-	"this node does not reach a majority of its cluster, or its disk is broken")
+	"this node does not reach a majority of its cluster, or its disk is broken or refused")
 
 func failed(format string, args ...any) *amqp.Error {
 	return amqp.Errorf(amqp.PreconditionFailed, format, args...)

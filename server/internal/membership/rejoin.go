@@ -24,16 +24,28 @@ type rejoinOrder struct {
 //
 // A --join that the node has had all along is no consent: it was not given with this refusal in mind. Nodes
 // that were added to a cluster need that setting for ever, and their snapshots may be reverted in turn.
-func (m *Members) MayRejoin(refusal error) bool {
+//
+// Nor does --join give up a directory that has gone on separately, or that a recovery has named as lost. It may have
+// the only copy of some records, so the operator must see the plan of a recovery, or move it away.
+func (m *Members) MayRejoin(refusal error, d raft.Directory) bool {
 	n := m.node
-	switch joins := n.settings.Join != ""; {
-	case n.ClusterID() == "": // it was empty, and no peer answered CheckEmpty
+	joins := n.settings.Join != ""
+	if n.ClusterID() == "" { // it was empty, and no peer answered CheckEmpty
 		return joins || n.settings.JoinIfEmpty
-	case n.identity.LastStart == "":
-		return joins && len(n.settings.Peers) > 0 && errors.Is(refusal, raft.ErrForgot)
-	default:
-		return joins && n.identity.LastStart == withoutJoin
 	}
+	return joins && n.JoinWouldConsent(refusal, d)
+}
+
+// JoinWouldConsent reports whether a start with --join would give up the refused directory.
+func (n *Node) JoinWouldConsent(refusal error, d raft.Directory) bool {
+	forgot := errors.Is(refusal, raft.ErrForgot)
+	switch {
+	case d.Lost, forgot && d.Forked:
+		return false
+	case n.identity.LastStart == "":
+		return forgot && len(n.settings.Peers) > 0
+	}
+	return n.identity.LastStart == withoutJoin
 }
 
 // OrderRejoin makes the node's next start that of a joiner. The node must have stopped serving. forked is

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"balsa/internal/rules/recoveryplan"
@@ -42,20 +43,45 @@ func (all replicas) hasMajority(assigned []raft.NodeID) bool {
 	return false
 }
 
-// best returns the node with the most up-to-date usable log, or NoNode. The image of a former sole voter may
-// have elected itself, so its log must also be longer.
+// best returns the node with the most up-to-date usable log, or NoNode.
+//
+// Older copies may have elected a leader among themselves, so a later epoch proves nothing for a joiner. It
+// must also have more records than the best voter. The image of a former sole voter must have more than all.
 func (all replicas) best() raft.NodeID {
+	const voter, joiner, soleVoter = 0, 1, 2
+	classOf := func(id raft.NodeID) int {
+		switch r := all[id]; {
+		case !r.Joining:
+			return voter
+		case slices.Equal(r.Voters, []raft.NodeID{id}):
+			return soleVoter
+		}
+		return joiner
+	}
 	best := raft.NoNode
-	for _, doubtful := range []bool{false, true} {
+	for class := voter; class <= soleVoter; class++ {
+		trusted := all[best]
 		for _, id := range slices.Sorted(maps.Keys(all)) {
 			switch r, b := all[id], all[best]; {
-			case doubtful != (r.Joining && slices.Equal(r.Voters, []raft.NodeID{id})), r.Unreadable != "", r.Incomplete:
-			case b == nil, b.Behind(&r.Standing) && (!doubtful || r.LastIndex > b.LastIndex):
+			case classOf(id) != class, r.Unreadable != "", r.Incomplete:
+			case b == nil, b.Behind(&r.Standing) && (!trusted.HasEntries() || r.End > trusted.End):
 				best = id
 			}
 		}
 	}
 	return best
+}
+
+// forked returns the nodes whose logs may have other records than that of the best one. A voter that is behind
+// a joiner counts too: two histories can have entries with the same index and epoch.
+func (all replicas) forked(best raft.NodeID) (nodes []raft.NodeID) {
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		r, b := all[id], all[best]
+		if id != best && r.HasEntries() && (r.RecordEpoch > b.LastEpoch || b.Joining && !r.Joining) {
+			nodes = append(nodes, id)
+		}
+	}
+	return nodes
 }
 
 // revival is the order to make one replica the leader of its group.
@@ -65,6 +91,8 @@ type revival struct {
 	Seen  raft.Standing `json:"seen"`
 	End   int64         `json:"end"`
 	Empty bool          `json:"empty,omitempty"`
+	// Forked has the nodes that put their logs aside, see replicas.forked.
+	Forked []raft.NodeID `json:"forked,omitempty"`
 }
 
 // plan is the result of a survey.
@@ -146,7 +174,12 @@ func (p *plan) add(t *cluster.Topic, id raft.GroupID, left replicas, mayEmpty bo
 		if r.Joining || !slices.Contains(t.Partitions[id.Partition].Replicas, node) {
 			one.Note = "an older or unfinished copy"
 		}
-		p.revivals = append(p.revivals, revival{Group: id, Node: node, Seen: r.Standing, End: one.End})
+		forked := left.forked(node)
+		for _, other := range forked {
+			one.Note = strings.TrimPrefix(fmt.Sprintf("%s; node %d keeps the files of another copy, which ends at %d",
+				one.Note, other, left[other].End), "; ")
+		}
+		p.revivals = append(p.revivals, revival{Group: id, Node: node, Seen: r.Standing, End: one.End, Forked: forked})
 	case mayEmpty:
 		node = p.placeEmpty(id, left)
 		one.Action, one.Note = recoveryplan.Empty, left.whyNone()

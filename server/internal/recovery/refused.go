@@ -53,8 +53,8 @@ func (n *node) reportWithoutLink(
 		if err != nil {
 			return nil, err
 		}
-		ours := r.Node == id && (r.Cluster == "" || n.Cluster() == "" || r.Cluster == n.Cluster())
-		if ours && (r.Directory.Refused && !lost || !r.Directory.Refused && refused) {
+		ours := r.Cluster == "" || n.Cluster() == "" || r.Cluster == n.Cluster()
+		if ours && (r.Node == nil || *r.Node == id) && (r.Directory.Refused && !lost || !r.Directory.Refused && refused) {
 			r.address = address
 			return r, nil
 		}

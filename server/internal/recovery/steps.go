@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -24,7 +25,7 @@ type step struct {
 	Change  *change  `json:"change,omitempty"`
 	// Open waits until the node has opened its replicas for this version of the metadata.
 	Open uint64 `json:"open,omitempty"`
-	// Clear empties the replicas of these groups that are unusable.
+	// Clear empties the replicas of these groups that are unusable or forked.
 	Clear        *revivals `json:"clear,omitempty"`
 	Revive       *revivals `json:"revive,omitempty"`
 	LimitOffsets *revivals `json:"limit_offsets,omitempty"`
@@ -72,7 +73,11 @@ func (n *node) serveStep(ctx context.Context, s step) (r result, err error) {
 		err = n.open(ctx, s.Open)
 	case s.Clear != nil:
 		for _, one := range s.Clear.Of {
-			err = errors.Join(err, n.Replicas.ClearUnusable(one.Group, one.Empty))
+			if slices.Contains(one.Forked, n.Host.Node()) {
+				err = errors.Join(err, n.Replicas.ClearForked(one.Group))
+			} else {
+				err = errors.Join(err, n.Replicas.ClearUnusable(one.Group, one.Empty))
+			}
 		}
 	case s.Revive != nil:
 		err = n.revive(ctx, s.Revive)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/partition"
@@ -17,7 +18,7 @@ import (
 
 // report is a node's account of its data.
 type report struct {
-	Node      raft.NodeID          `json:"node"`
+	Node      *raft.NodeID         `json:"node"` // nil: it runs release 0.5
 	Cluster   string               `json:"cluster,omitempty"`
 	Directory raft.Directory       `json:"directory"`
 	Metadata  raft.Standing        `json:"metadata"`
@@ -36,7 +37,7 @@ func (n *node) report() (*report, error) {
 		return nil, fmt.Errorf("%s: repair it, or stop that node and name it as lost", problem)
 	}
 	r := &report{Directory: n.Host.Directory(), Metadata: n.Metadata.Standing(), Timeline: n.Timeline()}
-	if r.Node, r.Cluster = n.Host.Node(), n.Cluster(); r.Directory.Refused && r.Directory.Forked {
+	if r.Node, r.Cluster = new(n.Host.Node()), n.Cluster(); r.Directory.Refused && r.Directory.Forked {
 		r.Metadata = raft.Standing{Term: r.Metadata.Term} // it drops that log when it joins
 	}
 	image, err := n.replay(&r.Metadata)
@@ -123,6 +124,10 @@ func (n *node) survey(ctx context.Context, lost []int32) (*survey, error) {
 			return nil, failed[id]
 		}
 	}
+	if own := s.reports[n.Host.Node()].Directory; s.image.ClusterID == "" && own.Refused && n.Cluster() != "" {
+		return nil, errors.New("only refused nodes answer here: run the command at the node that refuses them. " +
+			"If that node is a copy, stop it instead")
+	}
 	if s.image.ClusterID == "" {
 		return nil, errors.New("no node that answers here has data: run the command at a node that has kept its disk")
 	}
@@ -159,7 +164,7 @@ func reportIn(id raft.NodeID, r result, err error) (*report, error) {
 func (s *survey) metadata() replicas {
 	all := replicas{}
 	for id, r := range s.reports {
-		all[id] = &partition.Remains{Standing: r.Metadata}
+		all[id] = &partition.Remains{Standing: r.Metadata, End: log.Offset(r.Metadata.LastIndex)}
 	}
 	return all
 }

@@ -46,6 +46,10 @@ func printEffects(w io.Writer, p *recoveryplan.Plan) {
 		fmt.Fprintf(w, "node %s joins with the data that it has now, and its other directories are refused\n",
 			cli.NodeList(joiners))
 	}
+	if len(p.Refused) > 0 && !p.Executed {
+		fmt.Fprintf(w, "if clients have used node %s apart from the others, copy its data directory first: "+
+			"those changes may be lost\n", cli.NodeList(p.Refused))
+	}
 	if p.Archive && p.HasWork() {
 		fmt.Fprintln(w, "the archive goes on in a new timeline; a backup in the old one may have the missing records")
 	}

@@ -143,7 +143,7 @@ func (a *API) answer(h *http.Request) (any, *refusal) {
 		return nil, unavailable("this node is busy with %d other requests", maxAnswering)
 	}
 	if a.Recent(ctx) != nil {
-		return nil, unavailable("this node does not reach a majority of its cluster, or its disk is broken")
+		return nil, unavailable("this node does not reach a majority of its cluster, or its disk is broken or refused")
 	}
 	r := &request{
 		API: a, ctx: h.Context(), path: path, query: h.URL.Query(), caller: caller, image: a.Image(),
