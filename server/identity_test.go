@@ -107,6 +107,9 @@ func TestIncompleteDataDirectoryIsRefused(t *testing.T) {
 			if err := runOnce(t, dir, 1); err == nil || !strings.Contains(err.Error(), lost) {
 				t.Errorf("without %s: %v", lost, err)
 			}
+			if _, err := os.Stat(filepath.Join(dir, lost)); !os.IsNotExist(err) {
+				t.Errorf("the refused start has made %s anew", lost)
+			}
 			if after, err := os.ReadDir(filepath.Join(dir, partition.LogsDir)); err != nil || len(after) != len(logs) {
 				t.Errorf("%d of %d logs are left (%v)", len(after), len(logs), err)
 			}

@@ -101,7 +101,7 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 		return err
 	}
 	dir := s.config.DataDir
-	if err := fs.MkdirAll(filepath.Join(dir, membership.MetadataDir)); err != nil {
+	if err := fs.MkdirAll(dir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
 	lock, err := fs.Lock(filepath.Join(dir, "lock"))
@@ -114,8 +114,14 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 	if _, ok := fs.(vfs.OS); ok {
 		s.storage.trash = resources.OpenTrash(dir, s.storage.budget, s.logger)
 	}
-	s.identity, err = membership.OpenNode(node)
-	return err
+	if s.identity, err = membership.OpenNode(node); err != nil {
+		return err
+	}
+	// Not earlier: an operator who moves the real folder back would put it inside this one.
+	if err := fs.MkdirAll(filepath.Join(dir, membership.MetadataDir)); err != nil {
+		return fmt.Errorf("create data directory: %w", err)
+	}
+	return nil
 }
 
 // syncConcurrency bounds the fsyncs under way. It is high enough for the file system to merge their

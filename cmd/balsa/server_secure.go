@@ -28,7 +28,8 @@ const (
 	joinFileVariable = "BALSA_JOIN_TOKEN_FILE"
 )
 
-const joinHint = "`balsa cluster invite` on a node of the cluster prints a token; start this node with it in " + joinVariable
+const joinHint = "if this node has run before, mount its volume or correct --data-dir; otherwise " +
+	"`balsa cluster invite` on a node of the cluster prints a token; start this node with it in " + joinVariable
 
 // enroll makes this node a member of a secure cluster, if there is a token for it.
 func enroll(ctx context.Context, cfg *config.Config, logger *slog.Logger) error {
