@@ -83,6 +83,29 @@ func TestSnapshotsAreRevertedInTurn(t *testing.T) {
 	wantValues(t, consume(t, c, "scans", kgo.NewOffset().AtStart(), 2), 0, "a", "b")
 }
 
+// A node that was added after the snapshots refuses them all, until it is switched off.
+func TestSnapshotsFromBeforeANodeWasAdded(t *testing.T) {
+	t.Parallel()
+	c := start(t, 3)
+	must(t, c.Close())
+	var reverts []func()
+	for _, n := range c.Nodes {
+		reverts = append(reverts, snapshot(t, n))
+	}
+	must(t, c.Start(within(t)))
+	added, err := c.Join()
+	must(t, err)
+	must(t, c.Restore(within(t), added))
+	awaitHealth(t, c)
+	for i, revert := range reverts {
+		revert()
+		awaitRefusal(t, c.Nodes[i], "older than the cluster remembers it")
+	}
+	must(t, added.Kill())
+	c.Nodes = c.Nodes[:3]
+	awaitHealth(t, c)
+}
+
 func TestSnapshotsOfDifferentMomentsNeedOneCommand(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3)

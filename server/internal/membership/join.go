@@ -179,10 +179,11 @@ func (j *joins) addresses(image *cluster.Image) map[raft.NodeID]string {
 func (j *joins) run(ctx context.Context, done func() bool) {
 	heard, asking := time.Now(), j.timeout == 0
 	for len(j.seeds) > 0 && !done() {
-		if j.leader() != raft.NoNode {
+		refused := j.host.Refusal() != nil // it would learn the addresses of another history
+		if refused || j.leader() != raft.NoNode {
 			heard = time.Now()
 		}
-		if asking = asking || time.Since(heard) >= j.timeout; asking {
+		if asking = asking || time.Since(heard) >= j.timeout; asking && !refused {
 			j.askSeeds(ctx)
 		}
 		if !timers.Sleep(ctx, joinInterval) {

@@ -54,7 +54,8 @@ func (n *node) reportWithoutLink(
 			return nil, err
 		}
 		ours := r.Cluster == "" || n.Cluster() == "" || r.Cluster == n.Cluster()
-		if ours && (r.Node == nil || *r.Node == id) && (r.Directory.Refused && !lost || !r.Directory.Refused && refused) {
+		wanted := r.Directory.Refused && !lost || !r.Directory.Refused && refused
+		if ours && wanted && (r.Node == nil || *r.Node == id) {
 			r.address = address
 			return r, nil
 		}
