@@ -15,7 +15,7 @@ import (
 
 // bbolt has no checksums for its values, so the metadata group adds its own, where earlier releases do not
 // mind them. An entry has one in its Extensions, which those releases store and send on unread. A term or a
-// vote has one at the end of its value. Data without a checksum is checked for what it can be.
+// vote has one at the end of its value. Data without a checksum gets only a plausibility check.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -81,10 +81,10 @@ func (c metadataCheck) entry(l *hraft.Log, before uint64) (err error) {
 	return nil
 }
 
-// msgpack is shared, because it caches what it has learnt about a type.
+// msgpack is shared, because it caches its analysis of each type.
 var msgpack codec.MsgpackHandle
 
-// decodeMsgpack decodes what the libraries have encoded.
+// decodeMsgpack decodes a value that the libraries have encoded.
 func decodeMsgpack(b []byte, into any) error {
 	return codec.NewDecoder(bytes.NewReader(b), &msgpack).Decode(into)
 }

@@ -144,21 +144,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	if s.storage.trash != nil {
 		fs = s.storage.trash
 	}
-	var err error
-	memory := resources.Memory()
-	s.storage.journal, err = journal.Open(journal.Config{
-		FS:   fs,
-		Root: s.config.DataDir,
-		Needed: func(dir string) bool {
-			id, ok := raft.ParseGroupID(filepath.Base(dir))
-			return ok && s.host.NeedsLog(id)
-		},
-		FileBytes: s.storage.disk.JournalFile(),
-		Growth: &journal.Growth{MostFiles: func() int {
-			return s.storage.disk.JournalFiles(memory, s.frontEnds.descriptors.Journal)
-		}},
-		Logger: s.logger,
-	})
+	err := s.openJournal(fs)
 	if err != nil {
 		return err
 	}
@@ -201,6 +187,24 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	s.peers.HandleEncoded(partition.CleanedService, s.manager.ServeCleaned)
 	s.remote = remote.Serve(reach, s.manager, s.coordinator)
 	return nil
+}
+
+func (s *Server) openJournal(fs vfs.FS) (err error) {
+	memory := resources.Memory()
+	s.storage.journal, err = journal.Open(journal.Config{
+		FS:   fs,
+		Root: s.config.DataDir,
+		Needed: func(dir string) bool {
+			id, ok := raft.ParseGroupID(filepath.Base(dir))
+			return ok && s.host.NeedsLog(id)
+		},
+		FileBytes: s.storage.disk.JournalFile(),
+		Growth: &journal.Growth{MostFiles: func() int {
+			return s.storage.disk.JournalFiles(memory, s.frontEnds.descriptors.Journal)
+		}},
+		Logger: s.logger,
+	})
+	return err
 }
 
 func (s *Server) openCoordinator(reach remote.Config) (err error) {

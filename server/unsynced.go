@@ -12,7 +12,7 @@ import (
 )
 
 // unsyncedTopics returns the sorted names of the topics whose records are acknowledged before an fsync.
-// In Kafka, flush.messages adds fsyncs. So whoever has copied it from there may not know its effect here.
+// In Kafka, flush.messages adds fsyncs. So a user who has copied it from there may not know its effect here.
 func (s *Server) unsyncedTopics(image *cluster.Image) (names []string) {
 	byDefault := s.resolver.BrokerValue(image, "log.flush.interval.messages") != "1"
 	for _, t := range image.Topics {

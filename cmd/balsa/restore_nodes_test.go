@@ -184,7 +184,8 @@ func TestRestoreOfALateNode(t *testing.T) {
 	}
 
 	// The late node starts by mistake, and its first restore is killed.
-	n.refused(6, "--archive=", "only `balsa restore` brings back")
+	n.refused(6, "--archive=", "Only `balsa restore` brings back")
+	succeed(t, os.Mkdir(n.dataDir(6), 0o700))
 	succeed(t, os.WriteFile(filepath.Join(n.dataDir(6), "restore-unfinished"), nil, 0o600))
 	n.restore(6, "--data-dir "+t.TempDir(), cli.ExitOK, same...)
 	n.restore(6, "--if-needed", cli.ExitOK, same...)

@@ -49,7 +49,7 @@ func (f *File[DB]) Open() (err error) {
 	if err != nil {
 		return err
 	}
-	// Otherwise a power cut could remove the file, or bring back the one that it has replaced.
+	// Otherwise a power cut could remove the file, or bring back its predecessor.
 	if err := errors.Join(fsync(filepath.Dir(f.Path)), fsync(filepath.Dir(filepath.Dir(f.Path)))); err != nil {
 		return err
 	}

@@ -51,7 +51,11 @@ func TestReplacementIsTakenBack(t *testing.T) {
 	must(t, n.Stop(waitTimeout))
 	mount, own := unmount(t, n), n.Argv
 	n.Argv = append(slices.Clone(own), "--join", peerAddress(c.Nodes[0]))
-	must(t, c.Restore(within(t), n))
+	must(t, n.Start())
+	eventually(t, "the replacement is admitted", func() bool {
+		_, code := execute(t, "topic", "list", "--brokers", n.Address, "--timeout", "2s")
+		return code == 0
+	})
 	must(t, n.Stop(waitTimeout))
 
 	mount()

@@ -173,7 +173,9 @@ func TestFilesAreDeletedUnderANode(t *testing.T) {
 		return strings.Contains(out, nodestate.Lost.Problem(n.ID))
 	})
 	produce(t, client(t, c), "scans", "b")
-	must(t, c.Restart(within(t), n, 0))
+	must(t, n.Kill())
+	must(t, os.Rename(n.DataDir+".gone", n.DataDir))
+	must(t, c.Restore(within(t), n))
 	awaitHealth(t, c)
 	wantValues(t, consume(t, c, "scans", kgo.NewOffset().AtStart(), 2), 0, "a", "b")
 }

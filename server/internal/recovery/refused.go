@@ -16,7 +16,7 @@ import (
 // it at its address, plans as if it were a joiner, and makes it one first. Its logs stay, and may be the most
 // complete ones.
 
-// asJoiner changes the report of a refused node to that which it will give after it has started again.
+// asJoiner makes the report of a refused node look as it will when the node has started again.
 func (r *report) asJoiner() {
 	r.Directory.Joining, r.Metadata.Joining, r.Metadata.Leads = true, true, false
 	for _, replica := range r.Replicas {
