@@ -194,10 +194,10 @@ func (s *Server) openJournal(fs vfs.FS) (err error) {
 	s.storage.journal, err = journal.Open(journal.Config{
 		FS:   fs,
 		Root: s.config.DataDir,
-		Needed: func(dir string) bool {
+		Logs: &journal.Logs{Needed: func(dir string) bool {
 			id, ok := raft.ParseGroupID(filepath.Base(dir))
 			return ok && s.host.NeedsLog(id)
-		},
+		}},
 		FileBytes: s.storage.disk.JournalFile(),
 		Growth: &journal.Growth{MostFiles: func() int {
 			return s.storage.disk.JournalFiles(memory, s.frontEnds.descriptors.Journal)

@@ -63,9 +63,8 @@ type Config struct {
 	// Root is the data directory. The journal names the files that it covers by their path in it.
 	Root   string
 	Logger *slog.Logger
-	// Needed reports whether the log in a directory below Root should exist. If its files are missing, the
-	// journal keeps their bytes until they are back. Nil: missing files were deleted.
-	Needed func(dir string) bool
+	// Logs tells lost files from deleted ones. Nil: missing files were deleted.
+	Logs *Logs
 	// FileBytes and Files limit the journal's size. Zero values mean 8 files of 4 MiB.
 	FileBytes int64
 	Files     int
@@ -85,6 +84,13 @@ type Growth struct {
 	// MostFiles returns how many files the journal may use now. When the number falls, the journal
 	// deletes files as they become free. Open reads all files into memory. MostFiles must not block.
 	MostFiles func() int
+}
+
+// Logs knows which logs should exist. Config points to it, so that Config stays comparable.
+type Logs struct {
+	// Needed reports whether the log in a directory below Config.Root should exist. If its files are missing,
+	// the journal keeps their bytes until they are back.
+	Needed func(dir string) bool
 }
 
 // Journal is the journal of a node. Its methods are safe for concurrent use.

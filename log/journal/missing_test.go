@@ -45,7 +45,7 @@ func TestBytesWaitForALogThatIsAway(t *testing.T) {
 	disk := n.lost()
 	must(t, disk.Rename("data/a", "away"))
 	c := small(disk)
-	c.Needed = func(dir string) bool { return dir == "a" }
+	c.Logs = &Logs{Needed: func(dir string) bool { return dir == "a" }}
 	j, err := Open(c)
 	must(t, err)
 	defer j.Close()

@@ -210,7 +210,7 @@ func (j *Journal) writeBack(all unsynced) map[string]error {
 // deletes only files that have a successor.
 func (j *Journal) checkDeleted(file string) error {
 	dir, name := path.Split(file)
-	if j.config.Needed == nil || !j.config.Needed(path.Clean(dir)) {
+	if j.config.Logs == nil || !j.config.Logs.Needed(path.Clean(dir)) {
 		return nil
 	}
 	names, err := j.config.FS.ReadDir(path.Join(j.config.Root, dir))

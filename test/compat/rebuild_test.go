@@ -74,9 +74,9 @@ func returnOldMachine(f *fixture.Fixture, r release, lost *harness.Node, binary 
 	}
 	lost.Argv[0] = r.binary
 	f.Must(lost.Start())
-	awaitLine(nodes[0], "stop this process if its machine was replaced")
+	awaitLine(nodes[0], "node 3: its data directory was replaced by another")
 	f.Must(lost.Kill())
 	lost.Argv[0] = binary
 	f.Must(lost.Start())
-	awaitLine(lost, "its data directory was replaced by another")
+	awaitLine(lost, "To go on with this directory instead")
 }

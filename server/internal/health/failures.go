@@ -31,16 +31,6 @@ func probeCreation(fsys vfs.FS, dir string, write bool) error {
 	return errors.Join(err, f.Close(), fsys.Remove(path))
 }
 
-// removeLeftProbes deletes the files that a crash in probeCreation has left in some folders of dir.
-func removeLeftProbes(fsys vfs.FS, dir string, folders []string) {
-	for _, folder := range folders {
-		path := filepath.Join(dir, folder, creationFile)
-		if left, _ := fsys.Exists(path); left {
-			_ = fsys.Remove(path) // the file does no harm, and the next start tries again
-		}
-	}
-}
-
 // failures counts the probes before which an operation on the logs has failed. A single error ends by
 // itself, and the logs repeat the operation.
 type failures struct {
@@ -48,6 +38,7 @@ type failures struct {
 	at      time.Time
 	err     error
 	lasting *failure // to be tried again; nil: none
+	tidied  bool     // no probe has left its file since the start, or since the last failure
 }
 
 // look tries the last failure again, and records it or a newer one. It touches the disk.
@@ -71,3 +62,18 @@ func (f *failures) look(logs *WatchedFS, dir string) {
 }
 
 func (f *failures) recur() bool { return f.count >= failLimit && time.Since(f.at) <= failureAge }
+
+// tidy deletes the files that a crash or a failure in probeCreation has left in some folders of dir. It does so
+// once after the start, and once after each failure has ended.
+func (f *failures) tidy(fsys vfs.FS, dir string, folders []string) {
+	was := f.tidied
+	if f.tidied = f.lasting == nil; was || !f.tidied {
+		return
+	}
+	for _, folder := range folders {
+		path := filepath.Join(dir, folder, creationFile)
+		if left, _ := fsys.Exists(path); left && fsys.Remove(path) != nil {
+			f.tidied = false
+		}
+	}
+}

@@ -112,7 +112,6 @@ func (m *Monitor) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { timers.Every(ctx, checkInterval, func() { m.check(ctx) }) })
-	removeLeftProbes(m.config.FS, m.config.Dir, m.config.Required)
 	var succeeded time.Time // zero after a probe that has failed
 	timers.Every(ctx, probeInterval, func() {
 		if len(m.config.Brokers()) > 1 || time.Since(succeeded) >= aloneInterval || m.config.Logs.latest.Load() != nil {
@@ -142,6 +141,7 @@ func (m *Monitor) probe() bool {
 	}
 	if !full {
 		f.look(m.config.Logs, m.config.Dir)
+		f.tidy(m.config.FS, m.config.Dir, m.config.Required)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
