@@ -75,7 +75,12 @@ func returnOldMachine(f *fixture.Fixture, r release, lost *harness.Node, binary 
 	lost.Argv[0] = r.binary
 	f.Must(lost.Start())
 	awaitLine(nodes[0], "node 3: its data directory was replaced by another")
-	f.Must(lost.Kill())
+	f.Eventually("the release stores its refusal, and exits", timeout, func(context.Context) error {
+		if lost.Running() {
+			return errors.New("it still runs")
+		}
+		return nil
+	})
 	lost.Argv[0] = binary
 	f.Must(lost.Start())
 	awaitLine(lost, "To go on with this directory instead")
