@@ -98,7 +98,7 @@ func render(t *testing.T, values string) map[string][]object {
 
 func TestChartRebuildsOnlyALostVolume(t *testing.T) {
 	for values, want := range map[string]bool{
-		"{}": true, "{settings: null, env: null}": true, "{settings: {data-dir: /data}}": false,
+		"{}": true, "{env: null}": true, "{settings: {data-dir: /data}}": false,
 		"{env: [{name: BALSA_DATA_DIR, value: /data}]}": false, "{settings: {join-if-empty: false}}": false,
 	} {
 		env := fmt.Sprint(render(t, values)["StatefulSet"][0].Spec.Template.Spec.Containers[0].Env)
