@@ -149,11 +149,7 @@ var errRebuilding = errors.New("the replica is being rebuilt from the other repl
 // reopen deletes the data of an open replica and opens it empty. If the data cannot be deleted, the
 // replica is set aside. The caller holds syncing.
 func (m *Manager) reopen(r *localReplica, image *cluster.Image) error {
-	m.mu.Lock()
-	delete(m.replicas, r.id)
-	m.putAside(r.id, errRebuilding)
-	m.mu.Unlock()
-	err := r.close(m.Shards)
+	err := m.closeForRebuild(r)
 	if again := m.discard(r.id, m.Host.Leave); again != nil {
 		err = errors.Join(err, again)
 		m.mu.Lock()
@@ -201,3 +197,12 @@ func (m *Manager) EndRejoining() error {
 //
 // Deprecated: use EndRejoining.
 func (m *Manager) Settle() error { return m.EndRejoining() }
+
+// closeForRebuild takes an open replica out of service, and closes it. The caller holds m.syncing.
+func (m *Manager) closeForRebuild(r *localReplica) error {
+	m.mu.Lock()
+	delete(m.replicas, r.id)
+	m.putAside(r.id, errRebuilding)
+	m.mu.Unlock()
+	return r.close(m.Shards)
+}

@@ -136,11 +136,7 @@ func (m *Manager) ClearForked(id raft.GroupID) error {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
 	if r := m.lookup(id); r != nil {
-		m.mu.Lock()
-		delete(m.replicas, id)
-		m.putAside(id, errRebuilding)
-		m.mu.Unlock()
-		if err := r.close(m.Shards); err != nil {
+		if err := m.closeForRebuild(r); err != nil {
 			return err
 		}
 	}
