@@ -186,6 +186,8 @@ type Directory struct {
 	ID      uint64 `json:"id"`
 	Joining bool   `json:"joining,omitempty"`
 	// Listed says that the roster names this directory, so the node's earlier ones are refused.
+	//
+	// Deprecated: use Joining, which says whether the directory is admitted.
 	Listed bool   `json:"listed,omitempty"`
 	Term   uint64 `json:"term,omitempty"` // the latest one in the roster
 	// Refused says that Host.Refusal is not nil. Forked adds that the directory's metadata may have entries

@@ -64,7 +64,7 @@ func (s *Server) unavailable() string {
 		return ""
 	case s.metadata.Rebuilding() != nil:
 		return "the node's metadata is damaged: " + rebuildRemedy
-	case s.members.Foreign() != nil:
+	case s.members.Foreign():
 		return "the node's data belongs to another cluster than that of its peers: see its log"
 	case s.awaitsRefusedPeers():
 		return s.refusedPeersAdvice(!s.needsLogin())

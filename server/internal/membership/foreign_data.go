@@ -85,7 +85,7 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 	p := n.placement()
 	told := map[string]bool{}
 	closeAsked := sync.OnceFunc(func() { close(asked) })
-	defer m.foreign.Store(nil)
+	defer m.foreign.Store(false)
 	for {
 		answers, failures := askAbout(ctx, n.Dialer, p, others)
 		confirmed, err := p.judge(own, answers)
@@ -96,11 +96,11 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 			if len(m.metadata.Voters()) <= 1 {
 				return err
 			}
-			if m.foreign.Swap(&err) == nil {
+			if !m.foreign.Swap(true) {
 				n.logger.Error("the node waits for its own cluster", "reason", err)
 			}
 		} else {
-			m.foreign.Store(nil)
+			m.foreign.Store(false)
 			closeAsked()
 		}
 		for _, address := range strangers(own, answers, failures) {
@@ -116,13 +116,8 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 	}
 }
 
-// Foreign returns the reason why WatchCluster lets the node wait, or nil.
-func (m *Members) Foreign() error {
-	if err := m.foreign.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
+// Foreign reports whether WatchCluster lets the node wait, because its peers belong to another cluster.
+func (m *Members) Foreign() bool { return m.foreign.Load() }
 
 // AwaitOwnCluster holds back clients while the data may be that of another cluster. It returns
 // false if ctx ended. The metadata must be current.
@@ -130,7 +125,7 @@ func (m *Members) Foreign() error {
 // A node that votes alone needs no other node to get this far. So it waits for the first answers of
 // the others. It also waits while its metadata has never heard of any other node in --peers.
 func (m *Members) AwaitOwnCluster(ctx context.Context, asked <-chan struct{}) bool {
-	if len(m.metadata.Voters()) > 1 && m.Foreign() == nil {
+	if len(m.metadata.Voters()) > 1 && !m.Foreign() {
 		return true
 	}
 	select {

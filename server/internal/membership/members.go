@@ -45,7 +45,7 @@ type Members struct {
 	joins      *joins
 	voters     *metadataMembers
 	reassigner *reassigner
-	foreign    atomic.Pointer[error] // see Foreign
+	foreign    atomic.Bool // see Foreign
 }
 
 // New returns Members that answer the brokers that ask to join. It dials the brokers that this

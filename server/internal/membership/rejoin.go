@@ -23,7 +23,7 @@ type rejoinOrder struct {
 // MayRejoin reports whether the settings consent to giving up the data directory after a refusal.
 //
 // A --join that the node has had all along is no consent: it was not given with this refusal in mind. Nodes
-// that were added to a cluster need that setting for ever, and their snapshots may be reverted in turn.
+// that were added to a cluster often keep that setting, and their snapshots may be reverted in turn.
 //
 // Nor does --join give up a directory that has gone on separately, or that a recovery has named as lost. It may have
 // the only copy of some records, so the operator must see the plan of a recovery, or move it away.
