@@ -31,7 +31,7 @@ const (
 	// their ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A
 	// request that sets one raises it, if all brokers support it. At level 2 they also check
 	// protocol.TagDelivery, and can read share.Run.FirstSecond. For later levels see JobsLevel,
-	// PauseLevel, RoutingLevel and queueing.MarksLevel.
+	// PauseLevel, RoutingLevel, queueing.MarksLevel and queueing.SourcesLevel.
 	FeatureQueue = "queue.version"
 	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has
 	// an archive, so partitions may have a list of archived segments. A broker with the setting
@@ -71,7 +71,7 @@ func SupportedFeatures() []Feature {
 		{FeatureArchive, 0, 1, 0},
 		{FeatureGroup, 0, 1, 1},
 		{FeatureMetadata, 7, 30, 30},
-		{FeatureQueue, 0, queueing.MarksLevel, queueing.MarksLevel},
+		{FeatureQueue, 0, queueing.SourcesLevel, queueing.SourcesLevel},
 		{FeatureSecurity, 0, OwnersLevel, 1},
 		{FeatureShare, 0, 1, 1},
 		{FeatureStreams, 0, 1, 1},
