@@ -1,6 +1,7 @@
 package amqpserver
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/internal/timers"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
 )
@@ -42,6 +44,26 @@ func (s *Server) use(name routing.Name) *amqp.Error {
 		s.uses.Store(topic, now.Add(useInterval(q)))
 	}
 	return err
+}
+
+// expireQueues deletes the queues whose x-expires has passed, while this node is the controller.
+func (s *Server) expireQueues(ctx context.Context) {
+	unused := map[*routing.Queue]time.Time{} // each use replaces the entry
+	timers.Every(ctx, time.Second/2, func() {
+		l, _ := s.Machine.WatchLeadership()
+		image, before, now := s.Machine.Image(), unused, time.Now()
+		unused = map[*routing.Queue]time.Time{}
+		var ops []routing.Operation
+		for q := range image.Routing.Queues() {
+			if !l.Ready || int32(l.Leader) != s.Process.Node || q.Expires() == 0 || image.Routing.InUse(q.Name.Topic()) {
+				continue
+			}
+			if unused[q] = cmp.Or(before[q], now); now.Sub(unused[q]) >= lifetime(q) {
+				ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q})
+			}
+		}
+		s.cleanUp(s.spareDeadLetters(image, ops))
+	})
 }
 
 // A sweep asks up to maxAsked queues at once for their dead letters, for askTimeout in all.

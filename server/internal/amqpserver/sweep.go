@@ -21,7 +21,7 @@ const (
 )
 
 // sweeper finds the consumers and temporary queues that must go. Each node looks after its own, whose
-// removal may have failed. The controller also looks after those of dead processes, and x-expires.
+// removal may have failed. The controller also looks after those of dead processes.
 // A new controller starts all times anew, which removes nothing early.
 type sweeper struct {
 	own       routing.Process
@@ -31,7 +31,6 @@ type sweeper struct {
 	hasLeader func(raft.GroupID) bool
 
 	silent     stopwatch[routing.Process]
-	unused     stopwatch[*routing.Queue] // each use replaces the entry
 	leaderless stopwatch[cluster.TopicID]
 	lists      sweepLists
 }
@@ -59,13 +58,7 @@ func (s *Server) sweep(w *sweeper) {
 			c.fail(amqp.Errorf(amqp.ConnectionForced, "the only replica of %s is unavailable", q.Name.AsQueue()), 0)
 		}
 	}
-	s.cleanUp(s.spareDeadLetters(image, w.due(image, controls, time.Now())))
-	s.uses.Range(func(topic, next any) bool {
-		if time.Now().After(next.(time.Time)) {
-			s.uses.CompareAndDelete(topic, next)
-		}
-		return true
-	})
+	s.cleanUp(w.due(image, controls, time.Now()))
 }
 
 // stranded returns this node's exclusive queues whose only replica has not led for strandedAfter, as after
@@ -92,7 +85,6 @@ func hasEnded(image *cluster.Image, p routing.Process) bool {
 // due returns the operations of one sweep. controls says whether this node is the controller.
 func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops []routing.Operation) {
 	w.silent.beginSweep()
-	w.unused.beginSweep()
 	gone := func(h routing.Holder, single bool) bool {
 		switch ended := hasEnded(image, h.Process); {
 		case h.Process == w.own:
@@ -109,8 +101,7 @@ func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops [
 	}
 	t := image.Routing
 	for _, q := range w.lists.in(t).temporary {
-		if q.IsExclusive() && gone(q.Exclusive, false) ||
-			controls && q.Expires() > 0 && !t.InUse(q.Name.Topic()) && w.unused.elapsed(q, now) >= lifetime(q) {
+		if q.IsExclusive() && gone(q.Exclusive, false) {
 			ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q})
 		}
 	}

@@ -6,7 +6,7 @@ import "balsa/internal/rules/routing"
 // ordinary queue costs an idle node nothing.
 type sweepLists struct {
 	of        routing.Topology
-	temporary []*routing.Queue // exclusive, or with x-expires
+	temporary []*routing.Queue // exclusive
 	consumers []listedConsumer
 }
 
@@ -22,7 +22,7 @@ func (l *sweepLists) in(t routing.Topology) *sweepLists {
 	}
 	*l = sweepLists{of: t}
 	for q := range t.Queues() {
-		if q.IsExclusive() || q.Expires() > 0 {
+		if q.IsExclusive() {
 			l.temporary = append(l.temporary, q)
 		}
 	}

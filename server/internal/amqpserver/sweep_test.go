@@ -1,7 +1,6 @@
 package amqpserver
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/cluster"
-	"balsa/server/coordinator"
 )
 
 func TestSweep(t *testing.T) {
@@ -22,7 +20,6 @@ func TestSweep(t *testing.T) {
 	remote, restarted, silent := holderAt(2, 1, 1), holderAt(2, 9, 1), holderAt(3, 1, 1)
 	killed := holderAt(0, 1, 1)
 	single := amqp.Table{}.With(routing.ArgSingleActive, true)
-	expiring := amqp.Table{}.With(routing.ArgExpires, int32(8000))
 	for name, c := range map[string]struct {
 		exclusive, consumer routing.Holder
 		arguments           amqp.Table
@@ -39,8 +36,6 @@ func TestSweep(t *testing.T) {
 		"one on a killed node":          {consumer: killed, arguments: single},
 		"another on a killed node":      {consumer: killed, want: deadAfter},
 		"one during an upgrade":         {consumer: killed, arguments: single, upgrading: true, want: 15 * time.Second},
-		"an unused queue":               {arguments: expiring, want: 11 * time.Second},
-		"a consumed queue":              {consumer: remote, arguments: expiring, want: never},
 	} {
 		image := cluster.NewImage()
 		if !c.upgrading {
@@ -49,7 +44,7 @@ func TestSweep(t *testing.T) {
 		for node := range raft.NodeID(4) {
 			image.Brokers[node] = cluster.Broker{Incarnation: [16]byte{1}}
 		}
-		q := &routing.Queue{Exclusive: c.exclusive, Arguments: c.arguments, Used: 1}
+		q := &routing.Queue{Exclusive: c.exclusive, Arguments: c.arguments}
 		if image.Routing = image.Routing.Apply(routing.Change{Entry: q}); c.consumer != (routing.Holder{}) {
 			image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Consumer{ID: c.consumer}})
 		}
@@ -90,40 +85,6 @@ func TestStopwatchRestarts(t *testing.T) {
 	for second, want := range []time.Duration{0, time.Second, -1, 0} { // -1: the node answers
 		if w.beginSweep(); want >= 0 && w.elapsed("node", time.Unix(int64(second), 0)) != want {
 			t.Errorf("second %d: want %v", second, want)
-		}
-	}
-}
-
-type fixedState struct {
-	coordinator.ShareStates
-
-	state coordinator.ShareState
-}
-
-func (f fixedState) Describe(context.Context, string, bool, []cluster.TopicPartition) []coordinator.ShareState {
-	return []coordinator.ShareState{f.state}
-}
-
-func TestExpiryWaitsForDeadLetters(t *testing.T) {
-	image := cluster.NewImage()
-	image.TopicsByName["q"] = &cluster.Topic{Name: "q"}
-	arguments := amqp.Table{}.With(routing.ArgExpires, int32(2000)).With(routing.ArgDeadLetterExchange, "x")
-	for _, c := range []struct {
-		ttl     int32
-		state   coordinator.ShareState
-		expires bool
-	}{
-		{1000, coordinator.ShareState{}, true},
-		{1000, coordinator.ShareState{Lag: 1}, false},
-		{3000, coordinator.ShareState{Lag: 1}, true},
-		{3000, coordinator.ShareState{DeadLettering: 1}, false},
-		{3000, coordinator.ShareState{Err: context.DeadlineExceeded}, false},
-	} {
-		s := &Server{Config: Config{Shares: fixedState{state: c.state}}, life: t.Context()}
-		q := &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}}
-		q.Arguments = arguments.With(routing.ArgMessageTTL, c.ttl)
-		if ops := s.spareDeadLetters(image, []routing.Operation{{Entry: q}}); (len(ops) == 1) != c.expires {
-			t.Errorf("%+v: got %v", c, ops)
 		}
 	}
 }

@@ -37,6 +37,7 @@ func (s *Server) Run(ctx context.Context) {
 		sweeper := sweeper{alive: s.Alive, refuses: s.Refuses, own: s.Process, holds: s.holds, hasLeader: s.HasLeader}
 		timers.Every(ctx, sweepInterval, func() { s.sweep(&sweeper) })
 	})
+	running.Go(func() { s.expireQueues(ctx) })
 	for ctx.Err() == nil {
 		_, changed := s.Machine.Watch()
 		begun := time.Now()
