@@ -76,6 +76,7 @@ type RoutingHealth struct {
 	DeadEnds []string `json:"dead_ends,omitempty"` // dead-letter and alternate exchanges that lead to no queue
 	Ignored  []string `json:"ignored,omitempty"`   // arguments that change deliveries in RabbitMQ, and not here
 	Harmless []string `json:"harmless,omitempty"`  // the names of ignored arguments that only tune RabbitMQ
+	Overlaps []string `json:"overlaps,omitempty"`  // prefixes of virtual hosts that cover names of other hosts
 	More     int      `json:"more,omitempty"`      // problems that the lists leave out
 }
 

@@ -45,7 +45,11 @@ func (s *Server) routingHealth() *protocol.RoutingHealth {
 		}
 	}
 	h.Ignored, h.Harmless = ignoredArguments(image.Routing)
-	if h.Blocked+len(h.Dormant)+len(h.DeadEnds)+len(h.Ignored)+len(h.Harmless) == 0 {
+	h.Overlaps = image.Routing.Overlaps()
+	if n := len(h.Overlaps) - maxRoutingProblems; n > 0 {
+		h.Overlaps, h.More = h.Overlaps[:maxRoutingProblems], h.More+n
+	}
+	if h.Blocked+len(h.Dormant)+len(h.DeadEnds)+len(h.Overlaps)+len(h.Ignored)+len(h.Harmless) == 0 {
 		return nil
 	}
 	return h

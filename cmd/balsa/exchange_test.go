@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/rules/routing"
 )
 
 func TestExchanges(t *testing.T) {
@@ -55,7 +56,7 @@ func TestExchangeNamesStayText(t *testing.T) {
 	out := k.must("", "exchange", "create", name, "--vhost", name) +
 		k.must("", "exchange", "bind", name, "--vhost", name, "--exchange", name, "--key", name) +
 		k.must("", "exchange", "describe", name, "--vhost", name) + k.must("", "exchange", "list")
-	if strings.Contains(out, "\x1b") || !utf8.ValidString(out) || strings.Count(out, "\n") != 9 {
+	if strings.Contains(out, "\x1b") || !utf8.ValidString(out) || strings.Count(out, "\n") != 10 {
 		t.Errorf("output: %q", out)
 	}
 	k.try("", "exchange", "describe", "a\x1b[2J\n\xfe", "--vhost", name).fails("no exchange")
@@ -120,6 +121,20 @@ func TestQueuesByTheirOwnNames(t *testing.T) {
 		"queue stats dokus.dlq", "queue stats dokus.dlq --vhost shop", "queue stats mail:in",
 		"queue purge dokus.dlq --vhost /dokus --execute", "queue delete dokus.dlq --vhost /dokus")
 	golden(t, "own_names", varying.ReplaceAllString(s.text.String(), "…"))
+}
+
+func TestVHostsWithAHashInTheirPrefix(t *testing.T) {
+	t.Parallel()
+	s := &transcript{kafka: newBalsa(t)}
+	prefix := routing.Name{VHost: "склад", Hashed: true}.TopicPrefix()
+	s.says("", "exchange describe amq.direct --vhost склад", "prefix of its virtual host: "+prefix)
+	s.must("", "queue", "create", "first", "--vhost", "склад")
+	s.must(`{"queues":[{"vhost":"склад","name":"jobs"},{"vhost":"касса","name":"jobs"}]}`, "import", "rabbitmq", "-")
+	s.says("", `policy set short . {"max-length":5} --vhost склад`, "applies to 1 queue")
+	s.must("", "exchange", "bind", "amq.fanout", "--queue", "first", "--vhost", "склад")
+	s.says("", "queue send jobs one --vhost склад", "sent 1 message to jobs in vhost склад")
+	s.says("", "queue peek "+prefix+"jobs", "one")
+	s.says("", "queue list --vhost склад", prefix+"first", "jobs", "!касса")
 }
 
 func TestPolicies(t *testing.T) {

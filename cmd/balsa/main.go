@@ -117,6 +117,9 @@ func run(ctx context.Context, args []string, std *cli.Streams) (code cli.ExitCod
 		daemon.WarnOfMisspeltVariables(guarded, os.Environ())
 		warnOfCapitalM(guarded, command, args)
 	}
-	command.BindTo(queuecmd.ResolveNames(ctx, command), (*context.Context)(nil))
+	if ctx, err = queuecmd.ResolveNames(ctx, command); err != nil {
+		return cli.Report(std.Err, err)
+	}
+	command.BindTo(ctx, (*context.Context)(nil))
 	return cli.Report(std.Err, command.Run())
 }

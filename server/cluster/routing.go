@@ -61,9 +61,18 @@ func (r *Resolver) Routing(img *Image) routing.State {
 		}
 		return names
 	}
+	granted := func(prefix string) bool {
+		for b := range img.ACLs.All() {
+			if b.Allow && b.Name == prefix {
+				return true
+			}
+		}
+		return false
+	}
 	restored := func(topic string) bool { return img.TopicsByName[topic].Configs[ConfigRestore] != "" }
 	return routing.State{
 		Topology: img.Routing, Version: img.Version, Kind: kind, Config: config, Denied: denied, Restored: restored,
+		Granted: granted, HashesPrefixes: img.Feature(FeatureQueue) >= queueing.SourcesLevel,
 	}
 }
 

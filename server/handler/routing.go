@@ -94,8 +94,9 @@ func (b *Broker) addTraffic(ctx context.Context, r *Request, tags *kmsg.Tags, re
 		return
 	}
 	traffic := b.Traffic(ctx)
+	state := b.Configs.Routing(b.Metadata.Image())
 	for name := range traffic.Exchanges {
-		if !routing.Visible(&routing.Exchange{Name: name}, r.Rights) {
+		if !routing.Visible(&routing.Exchange{Name: state.Resolve(name.VHost, name.Name)}, r.Rights) {
 			delete(traffic.Exchanges, name)
 		}
 	}

@@ -19,6 +19,10 @@ func (e *ArchiveError) Error() string {
 
 // HasArchive says whether the cluster has ever used an archive. It needs no rights.
 func (c *Cluster) HasArchive(ctx context.Context) (bool, error) {
+	return c.hasLevel(ctx, "archive.version", 1)
+}
+
+func (c *Cluster) hasLevel(ctx context.Context, feature string, level int16) (bool, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "balsa-cli", "1" // Kafka refuses empty ones
 	resp, err := req.RequestWith(ctx, c.Client)
@@ -26,7 +30,7 @@ func (c *Cluster) HasArchive(ctx context.Context) (bool, error) {
 		return false, fmt.Errorf("read the cluster's features: %w", err)
 	}
 	return slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
-		return f.Name == "archive.version" && f.MaxVersionLevel > 0
+		return f.Name == feature && f.MaxVersionLevel >= level
 	}), nil
 }
 

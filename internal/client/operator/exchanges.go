@@ -120,7 +120,7 @@ func (t Topology) trafficOf(n routing.Name) *ExchangeTraffic {
 	if t.traffic == nil {
 		return nil
 	}
-	c := t.traffic.Exchanges[n]
+	c := t.traffic.Of(n)
 	return &ExchangeTraffic{c.In.Rate(), c.Out.Rate(), c.In.Total, c.Unroutable().Total, c.Returned.Total}
 }
 
@@ -159,6 +159,9 @@ func (t Topology) ExchangeNames() (names []routing.Name) {
 
 // DescribeExchange returns nil if there is no such exchange.
 func (t Topology) DescribeExchange(n routing.Name) *Exchange {
+	if !n.Hashed {
+		n = t.Name(n.VHost, n.Name)
+	}
 	e := t.Exchange(n)
 	if e == nil {
 		return nil

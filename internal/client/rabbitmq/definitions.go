@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
 	"balsa/internal/human"
 )
 
@@ -41,6 +42,8 @@ type definitions struct {
 }
 
 type named struct{ VHost, Name string }
+
+func (n named) name() routing.Name { return routing.Name{VHost: n.VHost, Name: n.Name} }
 
 type vhostMetadata struct {
 	DefaultQueueType string `json:"default_queue_type"`

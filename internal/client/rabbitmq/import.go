@@ -38,9 +38,12 @@ const batchSize = 32
 // Import carries out the plan. A refused definition does not stop the others. After an error, the
 // cluster may have some of them.
 func (p *Plan) Import(ctx context.Context, c *operator.Cluster, queues *queue.Queues, dryRun bool) (*Result, error) {
-	before, err := readState(ctx, c, queues)
+	before, err := c.RoutingState(ctx, queues)
 	if err != nil {
 		return nil, err
+	}
+	for i, e := range p.entries {
+		p.entries[i] = before.ResolveEntry(e)
 	}
 	r := &Result{DryRun: dryRun, LeftOut: slices.Clone(p.leftOut), Notes: slices.Clone(p.notes), Failed: []string{}}
 	decide := func(ctx context.Context, ops routing.Operations) (routing.Results, error) {
@@ -124,28 +127,6 @@ func (p *Plan) withBothEnds(before routing.State, r *Result) (kept []routing.Ent
 			"no exclusive queues", human.Plural(int64(len(loose)), "binding"), loose[0].AsQueue()))
 	}
 	return kept
-}
-
-func readState(ctx context.Context, c *operator.Cluster, queues *queue.Queues) (s routing.State, err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	if s.Topology, err = routing.Describe(ctx, c.Client.Request); err != nil {
-		return s, err
-	}
-	topics, err := c.Topics(ctx)
-	if err != nil {
-		return s, err
-	}
-	kinds := map[string]routing.TopicKind{}
-	for _, t := range topics {
-		kinds[t.Name] = routing.StreamTopic
-	}
-	names, err := queues.Names(ctx)
-	for _, name := range names {
-		kinds[name] = routing.QueueTopic
-	}
-	s.Kind = func(topic string) routing.TopicKind { return kinds[topic] }
-	return s, err
 }
 
 // simulation decides operations by the controller's rules.

@@ -197,7 +197,7 @@ func (p *planner) addExchange(e *declaration) {
 		p.leaveOut("%s with its bindings: it has the type '%s'", describe(exchange, e.named), routesAs)
 	default:
 		p.entries = append(p.entries, &routing.Exchange{
-			Name: routing.Name(e.named), Type: e.Type, Durable: e.durable(), AutoDelete: e.AutoDelete,
+			Name: e.name(), Type: e.Type, Durable: e.durable(), AutoDelete: e.AutoDelete,
 			Internal: e.Internal, Arguments: amqp.Table(e.Arguments),
 		})
 	}
@@ -250,7 +250,7 @@ func (p *planner) addQueue(q *declaration) {
 		p.leaveOut("%s with its bindings: it has the type '%s'", describe("queue", q.named), kind)
 	default:
 		p.entries = append(p.entries, &routing.Queue{
-			Name: routing.Name(q.named), Durable: q.durable(), AutoDelete: q.AutoDelete,
+			Name: q.name(), Durable: q.durable(), AutoDelete: q.AutoDelete,
 			Arguments: arguments.With(routing.ArgQueueType, kind),
 		})
 	}
@@ -259,7 +259,7 @@ func (p *planner) addQueue(q *declaration) {
 func (p *planner) addBinding(b *binding) {
 	source, target := named{b.VHost, b.Source}, named{b.VHost, b.Destination}
 	toExchange := b.DestinationType == exchange
-	builtIn := (routing.Topology{}).Exchange(routing.Name(source)) != nil
+	builtIn := (routing.Topology{}).Exchange(source.name()) != nil
 	if strings.HasPrefix(b.Source, routing.ReservedPrefix) && !builtIn {
 		p.leaveOut("%s with its bindings: only RabbitMQ has it", describe(exchange, source))
 		return
@@ -267,7 +267,7 @@ func (p *planner) addBinding(b *binding) {
 	omitted := toExchange && p.omittedExchanges[target] || !toExchange && p.omittedQueues[target]
 	if b.Source != "" && !omitted && !p.omittedExchanges[source] {
 		p.entries = append(p.entries, &routing.Binding{
-			Source: routing.Name(source), Destination: b.Destination, ToExchange: toExchange,
+			Source: source.name(), Destination: b.Destination, ToExchange: toExchange,
 			Key: b.RoutingKey, Arguments: amqp.Table(b.Arguments),
 		})
 	}

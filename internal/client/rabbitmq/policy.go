@@ -29,7 +29,7 @@ type policy struct {
 // delete messages.
 func (p *planner) addPolicy(one *policy) error {
 	entry := &routing.Policy{
-		Name: routing.Name(one.named), Operator: one.operator, Pattern: one.Pattern,
+		Name: one.name(), Operator: one.operator, Pattern: one.Pattern,
 		ApplyTo: cmp.Or(one.ApplyTo, "all"), Priority: one.Priority, Definition: amqp.Table(one.Definition),
 	}
 	if err := entry.Check(); err != nil {

@@ -45,7 +45,7 @@ func EntryFields(f *wire.Fields, e *Entry) {
 func (e *Exchange) Fields(f *wire.Fields) {
 	nameFields(f, &e.Name.VHost, &e.Name.Name, &e.Type)
 	applied := !e.Applied.IsZero()
-	flagFields(f, &e.Durable, &e.AutoDelete, &e.Internal, &applied)
+	flagFields(f, &e.Durable, &e.AutoDelete, &e.Internal, &applied, &e.Name.Hashed)
 	tableFields(f, &e.Arguments)
 	tableFields(f, &e.Policy)
 	e.Owner.fields(f)
@@ -58,7 +58,7 @@ func (e *Exchange) Fields(f *wire.Fields) {
 func (q *Queue) Fields(f *wire.Fields) {
 	nameFields(f, &q.Name.VHost, &q.Name.Name)
 	applied := !q.Applied.IsZero()
-	flagFields(f, &q.Durable, &q.AutoDelete, &applied)
+	flagFields(f, &q.Durable, &q.AutoDelete, &applied, &q.Name.Hashed)
 	q.Exclusive.Fields(f)
 	tableFields(f, &q.Arguments)
 	tableFields(f, &q.Policy)
@@ -72,7 +72,7 @@ func (q *Queue) Fields(f *wire.Fields) {
 // Fields implements wire.Message.
 func (p *Policy) Fields(f *wire.Fields) {
 	nameFields(f, &p.Name.VHost, &p.Name.Name, &p.ApplyTo)
-	flagFields(f, &p.Operator)
+	flagFields(f, &p.Operator, &p.Name.Hashed)
 	f.Str(&p.Pattern)
 	wire.Int(f, &p.Priority)
 	tableFields(f, &p.Definition)
@@ -88,7 +88,7 @@ func (a *Applied) fields(f *wire.Fields) {
 // Fields implements wire.Message.
 func (b *Binding) Fields(f *wire.Fields) {
 	nameFields(f, &b.Source.VHost, &b.Source.Name, &b.Destination, &b.Key)
-	flagFields(f, &b.ToExchange)
+	flagFields(f, &b.ToExchange, &b.Source.Hashed)
 	tableFields(f, &b.Arguments)
 	b.Owner.fields(f)
 	b.Previous.fields(f)
@@ -98,7 +98,7 @@ func (b *Binding) Fields(f *wire.Fields) {
 func (c *Consumer) Fields(f *wire.Fields) {
 	nameFields(f, &c.Queue.VHost, &c.Queue.Name)
 	c.ID.Fields(f)
-	flagFields(f, &c.Exclusive)
+	flagFields(f, &c.Exclusive, &c.Queue.Hashed)
 	wire.Uint(f, &c.Rank)
 	c.Owner.fields(f)
 }

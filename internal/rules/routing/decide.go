@@ -67,6 +67,10 @@ type State struct {
 	Restored func(topic string) bool
 	// Denied returns the names with a prefix for which an ACL denies something. It may be nil.
 	Denied func(prefix string) []string
+	// Granted says whether an ACL allows something on a prefix. It may be nil.
+	Granted func(prefix string) bool
+	// HashesPrefixes says that all brokers know Name.Hashed.
+	HashesPrefixes bool
 	// Matching sums up the time that the operations of one request spend on patterns. It may be nil.
 	Matching *time.Duration
 }
@@ -90,6 +94,7 @@ type planner struct {
 
 // Decide returns the effect of an operation, or the reason to refuse it.
 func (s State) Decide(op Operation) (Plan, *amqp.Error) {
+	op.Entry = s.ResolveEntry(op.Entry)
 	p := planner{State: s, Operation: op}
 	var err *amqp.Error
 	if op.Verb == Adopt {
@@ -241,6 +246,9 @@ func (p *planner) exchange(e *Exchange) *amqp.Error {
 	case current == nil && p.Verb == Verify:
 		return NoExchange(e.Name)
 	case current == nil:
+		if err := p.checkPrefix(e.Name); err != nil {
+			return err
+		}
 		return p.putNew(e)
 	}
 	if err := e.differsFrom(current); err != nil || reserved {
@@ -290,7 +298,7 @@ func (p *planner) queue(q *Queue) *amqp.Error {
 
 func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 	if p.Kind(q.Name.Topic()) == NoTopic && p.Verb != Verify {
-		if err := q.check(); err != nil {
+		if err := cmp.Or(q.check(), p.checkPrefix(q.Name)); err != nil {
 			return err
 		}
 		return p.putNew(edited(q, func(q *Queue) { q.Used = 0 }))

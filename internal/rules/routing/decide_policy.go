@@ -29,7 +29,7 @@ func (p *planner) policy(changed *Policy) *amqp.Error {
 		}
 	}
 	for _, e := range builtInExchanges {
-		entries = append(entries, p.Exchange(Name{vhost, e.name}))
+		entries = append(entries, p.Exchange(changed.Name.Sibling(e.name)))
 	}
 	for _, entry := range entries {
 		if err := p.follow(entry, changed); err != nil {

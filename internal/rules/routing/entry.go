@@ -114,6 +114,7 @@ const (
 	policyKind     = 'p'
 	toExchangeKind = 'E' // the index of bindings by destination
 	toTopicKind    = 'T' // likewise
+	hostKind       = 'h' // the virtual hosts in use
 	sizeKind       = 's' // the sizes by user
 )
 

@@ -19,46 +19,72 @@ const DefaultVHost = "/"
 // ReservedPrefix begins the names that only the broker gives.
 const ReservedPrefix = "amq."
 
-// Name is the name of a queue or an exchange. Both parts may have any bytes.
-type Name struct{ VHost, Name string }
+// Name is the name of a queue or an exchange. Both strings may have any bytes.
+type Name struct {
+	VHost, Name string
+	// Hashed says that the topics of the virtual host have a hash in their prefix. See State.Resolve.
+	Hashed bool
+}
 
 const (
 	vhostSeparator = "--"
 	hashSeparator  = "---"
 	maxTopicName   = 249
 	hashBytes      = 8
+	maxShownVHost  = 64 // in a hashed prefix
 )
 
 // Topic returns the topic of a queue. For an exchange, it is the topic name by which ACLs refer
 // to it. Different names have different topics:
 //
-//	/     jobs      jobs
-//	shop  jobs      shop--jobs
-//	shop  ann@home  shop--ann_home---0774740e4702209a
+//	/         jobs      jobs
+//	shop      jobs      shop--jobs
+//	shop      ann@home  shop--ann_home---0774740e4702209a
+//	shop--eu  jobs      __shop__eu.0f0b9d6afb0a2e72--jobs
 func (n Name) Topic() string {
 	topic, plain := n.Name, isPlain(n.Name)
 	if n.VHost != DefaultVHost {
-		topic = n.VHost + vhostSeparator + n.Name
-		plain = plain && isPlain(n.VHost) && !strings.Contains(topic, hashSeparator)
+		topic = n.host() + vhostSeparator + n.Name
+		plain = plain && (n.Hashed || isPlain(n.VHost)) && !strings.Contains(topic, hashSeparator)
 	}
 	if plain && len(topic) <= maxTopicName {
 		return topic
 	}
-	topic = strings.Map(func(r rune) rune {
+	topic = fold(topic)
+	suffix := hashSeparator + hash(n.key(0))
+	return topic[:min(len(topic), maxTopicName-len(suffix))] + suffix
+}
+
+// host returns the virtual host as it stands in a topic. A host without a hash never begins with two
+// underscores, so it cannot imitate one with a hash.
+func (n Name) host() string {
+	if !n.Hashed {
+		return n.VHost
+	}
+	shown := strings.ReplaceAll(fold(n.VHost), "-", "_")
+	return "__" + shown[:min(len(shown), maxShownVHost)] + "." + hash([]byte(n.VHost))
+}
+
+func hash(b []byte) string {
+	sum := sha256.Sum256(b)
+	return hex.EncodeToString(sum[:hashBytes])
+}
+
+// fold replaces the characters that a topic's name cannot have.
+func fold(name string) string {
+	return strings.Map(func(r rune) rune {
 		if isIllegal(r) {
 			return '_'
 		}
 		return r
-	}, topic)
-	sum := sha256.Sum256(n.key(0))
-	suffix := hashSeparator + hex.EncodeToString(sum[:hashBytes])
-	return topic[:min(len(topic), maxTopicName-len(suffix))] + suffix
+	}, name)
 }
 
-// TopicPrefix returns the beginning of all topics of a virtual host. It is empty for DefaultVHost.
-func TopicPrefix(vhost string) string {
-	topic := Name{VHost: vhost}.Topic()
-	return topic[:strings.LastIndex(topic, hashSeparator)]
+// TopicPrefix returns the beginning of all topics of the name's virtual host. It is empty for
+// DefaultVHost.
+func (n Name) TopicPrefix() string {
+	topic := n.Sibling("").Topic()
+	return topic[:len(topic)-len(hashSeparator)-2*hashBytes]
 }
 
 // IsDerived says whether a topic can belong to a queue with another name.
@@ -81,7 +107,7 @@ func isIllegal(r rune) bool {
 }
 
 // Sibling returns another name in the same virtual host.
-func (n Name) Sibling(name string) Name { return Name{n.VHost, name} }
+func (n Name) Sibling(name string) Name { return Name{n.VHost, name, n.Hashed} }
 
 // AsQueue describes a queue in an error.
 func (n Name) AsQueue() string { return fmt.Sprintf("queue '%s' in vhost '%s'", n.Name, n.VHost) }

@@ -35,7 +35,7 @@ func (s State) lacksForPolicy(
 	if p.routes() && !verb.deletes() {
 		needed = append(needed, May(kmsg.ACLOperationRead, all))
 	}
-	prefix := TopicPrefix(all.VHost)
+	prefix := all.TopicPrefix()
 	names := []string{all.Topic(), prefix + acl.Wildcard} // a longer prefix may cover one of them, but not both
 	if s.Denied != nil {
 		names = append(names, s.Denied(prefix)...)

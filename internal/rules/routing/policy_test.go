@@ -77,7 +77,7 @@ func (w *world) want(queue string, pairs ...any) {
 func TestPoliciesReachEarlierAndLaterQueues(t *testing.T) {
 	w := newWorld(t)
 	low, high := policy("low", "", 0, "max-length", 1), policy("high", `(?<!\.dlq)$`, 5, "message-ttl", 2)
-	w.do(Declare, &Queue{Name: named("early")}, &Queue{Name: Name{"other", "q"}}, high, low,
+	w.do(Declare, &Queue{Name: named("early")}, &Queue{Name: Name{VHost: "other", Name: "q"}}, high, low,
 		policy("skipped", "", 9, "delivery-limit", 3), &Queue{Name: named("late")}, &Queue{Name: named("late.dlq")},
 		&Queue{Name: named("quorum"), Durable: true, Arguments: table(ArgQueueType, quorum)})
 	w.want("early", ArgMessageTTL, 2)

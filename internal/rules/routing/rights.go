@@ -86,7 +86,7 @@ func (s State) Authorize(op Operation, user Rights, by Owner) (Operation, *amqp.
 	if op.Verb == Restore && op.Entry.owner().Deleted { // the route stays dormant
 		by.Super, by.Deleted = false, true
 	}
-	op.Entry = op.Entry.withOwner(by)
+	op.Entry = s.ResolveEntry(op.Entry).withOwner(by)
 	if p, ok := op.Entry.(*Policy); ok {
 		return op, s.authorizePolicy(p, op.Verb, user)
 	}
@@ -213,7 +213,7 @@ func Visible(entry Entry, user Rights) bool {
 		return sees(e.Queue)
 	case *Policy:
 		seesAll := sees(e.Name.Sibling("")) &&
-			user.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, TopicPrefix(e.Name.VHost)+acl.Wildcard)
+			user.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, e.Name.TopicPrefix()+acl.Wildcard)
 		return seesAll || user.MayCluster(kmsg.ACLOperationDescribeConfigs)
 	}
 	return false

@@ -13,7 +13,7 @@ import (
 
 // test/amqp compares the rules with RabbitMQ's. These tests have what transcripts cannot show.
 
-func named(name string) Name { return Name{DefaultVHost, name} }
+func named(name string) Name { return Name{VHost: DefaultVHost, Name: name} }
 
 func topologyOf(entries ...Entry) (t Topology) {
 	for _, e := range entries {
@@ -78,9 +78,9 @@ func TestWorkIsBounded(t *testing.T) {
 
 func TestNamesHaveTheirOwnTopics(t *testing.T) {
 	for name, want := range map[Name]string{
-		{"/", "jobs.eu"}:     "jobs.eu",
-		{"shop", "jobs"}:     "shop--jobs",
-		{"shop", "ann@home"}: "shop--ann_home---0774740e4702209a",
+		{"/", "jobs.eu", false}:     "jobs.eu",
+		{"shop", "jobs", false}:     "shop--jobs",
+		{"shop", "ann@home", false}: "shop--ann_home---0774740e4702209a",
 	} {
 		if got := name.Topic(); got != want {
 			t.Errorf("%v has the topic %s, want %s", name, got, want)
@@ -89,11 +89,11 @@ func TestNamesHaveTheirOwnTopics(t *testing.T) {
 	r, legal, seen := rand.New(rand.NewPCG(3, 4)), regexp.MustCompile(`^[\w.-]{1,249}$`), map[string]Name{}
 	parts := []string{"a", "-", "_", ".", "/", "\xff", strings.Repeat("b", 83)}
 	for range 20_000 {
-		first := Name{pick(r, 2, "", parts...), pick(r, 3, "", parts...)}
+		first := Name{pick(r, 2, "", parts...), pick(r, 3, "", parts...), false}
 		for _, name := range []Name{first, named(first.Topic())} {
 			topic := name.Topic()
 			if other, taken := seen[topic]; taken && other != name || !legal.MatchString(topic) {
-				t.Fatalf("%q has the topic %q, as %q", name, topic, other)
+				t.Fatalf("%#v has the topic %q, as %#v", name, topic, other)
 			}
 			seen[topic] = name
 		}

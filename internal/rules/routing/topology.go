@@ -33,9 +33,11 @@ func (t Topology) Apply(c Change) Topology {
 	txn, keys := t.tree.Txn(), []key{c.Entry.key()}
 	if old, ok := txn.Get(keys[0]); ok {
 		addSize(txn, old.(Entry), -1)
+		countInHost(txn, old.(Entry), -1)
 	}
 	if !c.Removed {
 		addSize(txn, c.Entry, 1)
+		countInHost(txn, c.Entry, 1)
 	}
 	if b, ok := c.Entry.(*Binding); ok {
 		keys = append(keys, append(b.targetKey(), keys[0]...))

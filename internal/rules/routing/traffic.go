@@ -47,6 +47,11 @@ type Traffic struct {
 	Exchanges map[Name]ExchangeCounts // an exchange without messages has no entry
 }
 
+// Of returns the counts of an exchange.
+func (t *Traffic) Of(exchange Name) ExchangeCounts {
+	return t.Exchanges[Name{VHost: exchange.VHost, Name: exchange.Name}]
+}
+
 // Fields implements wire.Message.
 func (t *Traffic) Fields(f *wire.Fields) {
 	type row struct {

@@ -119,6 +119,12 @@ func (c *conn) audit(rights *access.Rights) {
 var lineEnds = strings.NewReplacer("\n", "", "\r", "")
 
 // nameOf returns the name of a queue or an exchange. RabbitMQ drops line ends from names.
-func (c *conn) nameOf(name string) routing.Name {
-	return routing.Name{VHost: c.vhost, Name: lineEnds.Replace(name)}
+func (c *conn) nameOf(name string) routing.Name { return c.resolve(lineEnds.Replace(name)) }
+
+// resolve returns a name in the client's virtual host.
+func (c *conn) resolve(name string) routing.Name {
+	if !routing.NeedsHash(c.vhost) { // spares each publish the allocations of a State
+		return routing.Name{VHost: c.vhost, Name: name}
+	}
+	return c.server.state().Resolve(c.vhost, name)
 }

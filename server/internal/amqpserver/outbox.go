@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
 )
 
@@ -81,7 +80,7 @@ func (o outgoing) finish(err error) {
 		o.refused = true
 	default:
 		o.refused = true
-		reason := queueError(routing.Name{VHost: ch.conn.vhost, Name: o.queue}, err)
+		reason := queueError(ch.conn.resolve(o.queue), err)
 		ch.server.notice("cannot store a message of an AMQP client", "peer", ch.conn.address(), "reason", reason)
 		// One queue that refuses for good must not close the channels that feed other queues too.
 		if temporary := queue.Temporary(err); temporary && o.sequence == 0 || !temporary && len(o.route.Queues) == 1 {

@@ -68,7 +68,7 @@ func (ch *channel) checkProperties(p *publishing) (err *amqp.Error) {
 // route checks the publisher's rights, and finds the queues of a message. A named exchange needs
 // the right to write to it. The default exchange needs that right for each queue.
 func (c *conn) route(p *publishing) (err *amqp.Error) {
-	s, name := c.server, routing.Name{VHost: c.vhost, Name: p.Exchange}
+	s, name := c.server, c.resolve(p.Exchange)
 	if _, direct := requesterNode(&p.Message); direct {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (c *conn) route(p *publishing) (err *amqp.Error) {
 		written = p.keys
 	}
 	for _, resource := range written {
-		if err := c.require(routing.May(kmsg.ACLOperationWrite, name.Sibling(resource))); err != nil {
+		if err := c.require(routing.May(kmsg.ACLOperationWrite, c.resolve(resource))); err != nil {
 			return err
 		}
 	}
@@ -155,7 +155,7 @@ func (ch *channel) forward(p *publishing) {
 		s.replies.add(p.Key, p)
 	}
 	for _, queue := range p.route.Queues {
-		t := image.TopicsByName[routing.Name{VHost: c.vhost, Name: queue}.Topic()]
+		t := image.TopicsByName[c.resolve(queue).Topic()]
 		if t == nil {
 			continue
 		}

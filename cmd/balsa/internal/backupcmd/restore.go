@@ -14,6 +14,7 @@ import (
 	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/server"
+	"balsa/server/cluster"
 )
 
 // RestoreCmd is `balsa restore`.
@@ -78,12 +79,14 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	request := &backup.Request{
-		Source: source, Topics: c.topicsOf(c.Topics), KeepExpired: c.topicsOf(c.KeepExpired), Partial: c.Partial,
-		IgnoreSpace: c.IgnoreSpace, Progress: new(atomic.Int64),
-	}
-	if request.At, err = c.millis(); err != nil {
+	at, err := c.millis()
+	if err != nil {
 		return err
+	}
+	c.readPrefix(ctx, source, at, cluster.NewResolver(&settings))
+	request := &backup.Request{
+		Source: source, At: at, Topics: c.topicsOf(c.Topics), KeepExpired: c.topicsOf(c.KeepExpired),
+		Partial: c.Partial, IgnoreSpace: c.IgnoreSpace, Progress: new(atomic.Int64),
 	}
 	if c.Running {
 		return explain(c.restoreTopics(ctx, std, request))

@@ -22,7 +22,7 @@ import (
 
 // nameIn returns the name by which the clients of a virtual host reach the new topic.
 func (r *topicRestore) nameIn(w *wanted, old routing.Name) (_ routing.Name, ok bool) {
-	for _, name := range []string{old.Name, r.Rename, strings.TrimPrefix(w.name, routing.TopicPrefix(old.VHost))} {
+	for _, name := range []string{old.Name, r.Rename, strings.TrimPrefix(w.name, old.TopicPrefix())} {
 		if n := old.Sibling(name); n.Topic() == w.name {
 			return n, true
 		}

@@ -82,7 +82,7 @@ const quietAge = 10 * time.Minute
 // Run fails if the archive has lost anything.
 func (c *verifyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	v := &verification{verifyCmd: c, verifyResult: verifyResult{Losses: []string{}, Warnings: []string{}}}
-	v.request = backup.Request{Topics: c.topicsOf(c.Topics), Progress: new(atomic.Int64)}
+	v.request = backup.Request{Progress: new(atomic.Int64)}
 	stop := cli.ShowProgress(ctx, std.Err,
 		func() string { return "checked " + human.Bytes(v.request.Progress.Load()) })
 	err := v.check(ctx)
@@ -133,6 +133,8 @@ func (v *verification) check(ctx context.Context) (err error) {
 		return err
 	}
 	v.request.Source, v.resolver = source, cluster.NewResolver(&settings)
+	v.readPrefix(ctx, source, v.request.At, v.resolver)
+	v.request.Topics = v.topicsOf(v.verifyCmd.Topics)
 	heads, err := readHeads(ctx, v.request.Source)
 	if err != nil {
 		return err

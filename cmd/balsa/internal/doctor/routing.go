@@ -25,7 +25,7 @@ func (e *examination) judgeRouting() (found []finding) {
 				"node %d has blocked %s, because a disk is full",
 				c.health.Node, human.Plural(int64(h.Blocked), "AMQP connection")))
 		}
-		if len(h.Dormant)+len(h.DeadEnds) > len(worst.Dormant)+len(worst.DeadEnds) {
+		if problems(h) > problems(&worst) {
 			worst = *h
 		}
 	}
@@ -37,9 +37,13 @@ func (e *examination) judgeRouting() (found []finding) {
 		found = append(found, warningf("to keep them, complete the route: `balsa exchange create` and `bind`",
 			"%s", text))
 	}
+	for _, text := range worst.Overlaps {
+		found = append(found, warningf("if they belong to different teams, move one to a new virtual host; "+
+			"see docs/amqp.md", "%s", text))
+	}
 	if worst.More > 0 {
 		found = append(found, warningf("mend those above, and run `balsa doctor` again",
-			"more routes are broken: %d", worst.More))
+			"further problems: %d", worst.More))
 	}
 	for _, text := range ignored {
 		found = append(found, warningf("make sure that your programs work without it; see docs/amqp.md",
@@ -53,3 +57,5 @@ func (e *examination) judgeRouting() (found []finding) {
 	}
 	return conclude("amqp", "", found)
 }
+
+func problems(h *protocol.RoutingHealth) int { return len(h.Dormant) + len(h.DeadEnds) + len(h.Overlaps) }

@@ -7,6 +7,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/client/operator"
+	"balsa/internal/rules/routing"
 )
 
 type describeCmd struct {
@@ -25,7 +26,15 @@ type description struct {
 func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return withSession(ctx, &c.Connection, func(ctx context.Context, s *session) error {
 		s.Topology = s.cluster.WithTraffic(ctx, s.Topology)
-		d := description{s.DescribeExchange(c.name()), s.BindingsToExchange(c.name())}
+		name := c.name()
+		if routing.NeedsHash(name.VHost) { // the topology lacks the prefix of a host without entries
+			state, err := s.cluster.RoutingState(ctx, s.queues)
+			if err != nil {
+				return err
+			}
+			name = state.Resolve(name.VHost, name.Name)
+		}
+		d := description{s.DescribeExchange(name), s.BindingsToExchange(name)}
 		if d.Exchange == nil {
 			return noExchange(c.name())
 		}
@@ -45,6 +54,9 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		if d.ACLTopic != d.Name {
 			fmt.Fprintf(std.Out, "in ACLs: topic %s\n", d.ACLTopic)
+		}
+		if prefix := name.TopicPrefix(); prefix != "" {
+			fmt.Fprintf(std.Out, "prefix of its virtual host: %s\n", prefix)
 		}
 		cli.PrintBindings(std.Out, slices.Concat(d.Incoming, d.Bindings))
 		return nil

@@ -87,6 +87,7 @@ type session struct {
 	operator.Topology
 
 	cluster *operator.Cluster
+	queues  *queue.Queues
 }
 
 // withSession connects and calls run, within --timeout.
@@ -96,12 +97,12 @@ func withSession(ctx context.Context, c *connect.Connection, run func(context.Co
 		return err
 	}
 	defer done()
-	cluster := c.Operator(client)
-	topology, err := cluster.Topology(ctx, queue.New(client))
+	cluster, queues := c.Operator(client), queue.New(client)
+	topology, err := cluster.Topology(ctx, queues)
 	if err != nil {
 		return err
 	}
-	return run(ctx, &session{topology, cluster})
+	return run(ctx, &session{topology, cluster, queues})
 }
 
 func (s *session) do(ctx context.Context, verb routing.Verb, entry routing.Entry) error {

@@ -1,19 +1,23 @@
 package queuecmd
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/client/operator"
 	"balsa/internal/rules/routing"
+	"balsa/protocol/queue"
 )
 
 // VHostFlag is embedded by the groups of commands that name queues.
 type VHostFlag struct {
-	VHost string `name:"vhost" placeholder:"NAME" help:"Virtual host of AMQP; name its queues as its clients do."`
+	VHost string `name:"vhost" host:"" placeholder:"NAME" help:"Virtual host of AMQP; name its queues as its clients do."`
 }
 
 // typedKey is the key of a context for the typedNames of its command.
@@ -22,6 +26,7 @@ type typedKey struct{}
 // typedNames has --vhost, and the names that the user has typed for some topics.
 type typedNames struct {
 	vhost string
+	state routing.State // resolves the names of that host
 	names operator.QueueNames
 }
 
@@ -32,20 +37,23 @@ func typedIn(ctx context.Context) typedNames {
 
 // ResolveNames replaces each value with the tag `queue` by the topic of that queue. So commands know only
 // topics. Without --vhost, a name that a topic can have means that topic.
-func ResolveNames(ctx context.Context, command *kong.Context) context.Context {
+func ResolveNames(ctx context.Context, command *kong.Context) (_ context.Context, err error) {
 	typed := typedNames{names: operator.QueueNames{}}
 	for _, element := range command.Path {
-		if element.Flag != nil && element.Flag.Name == "vhost" {
+		if element.Flag != nil && element.Flag.Tag.Has("host") {
 			typed.vhost = element.Flag.Target.String()
 		}
 	}
-	resolve := func(value reflect.Value, mayBeNew bool) {
-		name := routing.Name{VHost: typed.vhost, Name: value.String()}
-		if name.Name == "" || name.VHost == "" && (mayBeNew || routing.IsTopicName(name.Name)) {
-			return
-		} else if name.VHost == "" {
-			name.VHost = routing.DefaultVHost
+	if typed.vhost != "" && routing.NeedsHash(typed.vhost) {
+		if typed.state, err = readState(ctx, command); err != nil {
+			return ctx, err
 		}
+	}
+	resolve := func(value reflect.Value, mayBeNew bool) {
+		if value.String() == "" || typed.vhost == "" && (mayBeNew || routing.IsTopicName(value.String())) {
+			return
+		}
+		name := typed.state.Resolve(cmp.Or(typed.vhost, routing.DefaultVHost), value.String())
 		typed.names[name.Topic()] = name
 		value.SetString(name.Topic())
 	}
@@ -66,7 +74,29 @@ func ResolveNames(ctx context.Context, command *kong.Context) context.Context {
 			resolve(one, false)
 		}
 	}
-	return context.WithValue(ctx, typedKey{}, typed)
+	return context.WithValue(ctx, typedKey{}, typed), nil
+}
+
+// connected is a command that embeds connect.Connection.
+type connected interface {
+	Dial(context.Context, ...kgo.Opt) (*kgo.Client, error)
+	Operator(*kgo.Client) *operator.Cluster
+}
+
+var _ connected = (*connect.Connection)(nil)
+
+// readState asks the cluster of a command. Only it knows the prefix of a host that needs a hash.
+func readState(ctx context.Context, command *kong.Context) (routing.State, error) {
+	c, ok := command.Selected().Target.Addr().Interface().(connected)
+	if !ok {
+		return routing.State{}, nil
+	}
+	client, err := c.Dial(ctx)
+	if err != nil {
+		return routing.State{}, err
+	}
+	defer client.Close()
+	return c.Operator(client).RoutingState(ctx, queue.New(client))
 }
 
 // label names a queue in a sentence, as the user has named it.
@@ -86,7 +116,7 @@ func (q *queueClient) outsideVHost(names operator.QueueNames, topic string) bool
 	if vhost == routing.DefaultVHost {
 		return routing.IsDerived(topic)
 	}
-	return !strings.HasPrefix(topic, routing.TopicPrefix(vhost))
+	return !strings.HasPrefix(topic, q.typed.state.Resolve(vhost, "").TopicPrefix())
 }
 
 // ownName is embedded by the JSON of a queue. It is empty if AMQP has no other name for the topic.

@@ -184,5 +184,5 @@ func (r *request) inVHost(vhost string) bool {
 
 // name returns the queue or the exchange that a variable of the route names.
 func (r *request) name(variable string) routing.Name {
-	return routing.Name{VHost: r.path["vhost"], Name: r.path[variable]}
+	return r.state.Resolve(r.path["vhost"], r.path[variable])
 }

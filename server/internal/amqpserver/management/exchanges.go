@@ -49,7 +49,7 @@ func (r *request) visibleExchanges(vhosts []string) []routing.Name {
 	var names []routing.Name
 	for _, vhost := range vhosts {
 		for _, name := range builtIn {
-			names = append(names, routing.Name{VHost: vhost, Name: name})
+			names = append(names, r.state.Resolve(vhost, name))
 		}
 	}
 	for e := range r.state.Exchanges() {
@@ -87,7 +87,7 @@ func describeExchange(e *routing.Exchange, traffic amqpserver.Traffic) object {
 		"auto_delete": e.AutoDelete, "internal": e.Internal, "arguments": e.Arguments,
 	}
 	if len(traffic.Silent) == 0 {
-		stats, counts := object{}, traffic.Exchanges[e.Name]
+		stats, counts := object{}, traffic.Of(e.Name)
 		addCount(stats, "publish_in", counts.In)
 		addCount(stats, "publish_out", counts.Out)
 		row["message_stats"] = stats

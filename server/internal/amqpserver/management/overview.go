@@ -32,7 +32,7 @@ func (r *request) totals(c *census, queues []*queue, exchanges []routing.Name) (
 	}
 	var in, returned, dropped routing.Count
 	for _, name := range exchanges {
-		e := c.traffic.Exchanges[name]
+		e := c.traffic.Of(name)
 		in, returned, dropped = in.Plus(e.In), returned.Plus(e.Returned), dropped.Plus(e.Dropped)
 	}
 	addCount(stats, "publish", in)
