@@ -61,6 +61,7 @@ type Windows struct {
 	// StateBytes is about the size of the states. ChangeBytes is that of the entries which this
 	// process has applied to them since the last Restate.
 	StateBytes, ChangeBytes int64
+	Groups                  int
 }
 
 // Windows returns a summary of the replicated state.
@@ -75,7 +76,7 @@ func (e *Engine) Windows() Windows {
 	r := &e.replicated
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w.StateBytes = int64(r.cancelled.size())
+	w.StateBytes, w.Groups = int64(r.cancelled.size()), len(r.groups)
 	for group, s := range r.groups {
 		w.StateBytes, w.ChangeBytes = w.StateBytes+int64(s.Size()), w.ChangeBytes+r.updates[group]
 		if _, dormant := slices.BinarySearch(w.Dormant, group); dormant {

@@ -79,8 +79,10 @@ func (p *Partition) mayReclaim() bool {
 }
 
 // applies says whether the log start offset has not passed the limit. A limit at the log start frees
-// the deleted records in the first segment.
-func (s reclaimState) applies(logStart log.Offset) bool { return s.To > 0 && s.To >= logStart }
+// the deleted records in the first segment, and the restated changes.
+func (s reclaimState) applies(logStart log.Offset) bool {
+	return s.To >= logStart && (s.To > 0 || s.Restated > 0)
+}
 
 // reclaimArgs returns the arguments for the log. The finished records are looked up anew for each
 // rewrite, because a new group or a lower limit may have come since.

@@ -22,6 +22,9 @@ const (
 	// restateCost bounds the cost of writing the groups' state, in the log or in a checkpoint: one byte
 	// of it for so many bytes that are freed.
 	restateCost = 4
+	// changesPerRecord is more than the bytes of changes with which one group finishes a record at the
+	// first attempt.
+	changesPerRecord = 1 << 10
 )
 
 // reclaimDecider has what a queue's leader remembers between two decisions.
@@ -37,6 +40,21 @@ type reclaimDecider struct {
 	proposal  *raft.Proposal
 	restating chan struct{} // is closed when the goroutine of startRestating ends; nil: none runs
 	restated  log.Index     // for the next entry
+	churn     churn
+}
+
+// churn counts the bytes of changes that bring the groups no further, as when workers give each record
+// back. The log start does not free those.
+type churn struct {
+	bytes   int64
+	changes int64      // delivery.Windows.ChangeBytes at the last look
+	start   log.Offset // the log start offset then
+}
+
+func (c *churn) look(w *delivery.Windows, start log.Offset) {
+	explained := int64(start-c.start) * int64(w.Groups) * changesPerRecord
+	c.bytes = max(0, c.bytes+w.ChangeBytes-c.changes-explained) // a restatement resets ChangeBytes
+	c.changes, c.start = w.ChangeBytes, start
 }
 
 // reclaimLimit returns the offset below which finished records may go, unless a consumer group needs
@@ -57,9 +75,14 @@ func (p *Partition) leastReclaim() int64 {
 	return logConfig(*p.config.Load(), p.queueSegment).SegmentBytes / reclaimParts
 }
 
-// isHeld says whether unfinished records have held back the log start for reclaimPause. Finished
-// records lie behind them, or before them in the same segment. Neither happens in a queue that is
-// drained steadily and in order, so such a queue rewrites nothing.
+// leastRestate returns the bytes of changes for which the groups are restated.
+func (p *Partition) leastRestate(w *delivery.Windows) int64 {
+	return max(p.leastReclaim(), restateCost*w.StateBytes)
+}
+
+// isHeld says whether unfinished records keep garbage in the log: churn, or finished records that have
+// lain behind them or in the same segment for reclaimPause. Neither happens in a queue that is drained
+// steadily and in order, so such a queue rewrites nothing.
 func (p *Partition) isHeld() bool {
 	d, now := &p.reclaimer, p.now()
 	d.mu.Lock()
@@ -76,7 +99,9 @@ func (p *Partition) isHeld() bool {
 	if start != d.start || start == p.highWatermark() {
 		d.start, d.moved = start, now
 	}
+	d.churn.look(&w, start)
 	return d.reach > w.Start && hasLasted(d.since, now) ||
+		d.churn.bytes >= p.leastRestate(&w) || d.restated > p.reclaimState().Restated ||
 		hasLasted(d.moved, now) && p.bytesBetween(0, start) >= p.leastReclaim()
 }
 
@@ -134,7 +159,7 @@ func (p *Partition) startRestating(g *raft.Group, w *delivery.Windows, last log.
 	}
 	// ChangeBytes lacks the entries from before this process.
 	entries := int64(upTo) - int64(max(last, p.plog.FirstIndex()))
-	if entries <= 0 || max(w.ChangeBytes, entries*batch.HeaderLen) < max(p.leastReclaim(), restateCost*w.StateBytes) {
+	if entries <= 0 || max(w.ChangeBytes, entries*batch.HeaderLen) < p.leastRestate(w) {
 		return false
 	}
 	done := make(chan struct{})

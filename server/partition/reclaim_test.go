@@ -145,6 +145,51 @@ func TestFinishedJobsLeaveTheDiskBeforeAWaitingOne(t *testing.T) {
 	}
 }
 
+// Workers give every job back, as when their database is down.
+func TestChangesOfReleasedJobsLeaveTheDisk(t *testing.T) {
+	for name, tc := range map[string]struct {
+		topic     map[string]string
+		committed log.Offset
+		finishes  bool // the first job succeeds now and then, so the log start moves
+	}{
+		"alone":                  {committed: NothingNeeded},
+		"beside a consumer":      {committed: 0},
+		"with deduplication":     {committed: NothingNeeded, topic: map[string]string{"queue.deduplication": "id"}},
+		"while some are drained": {committed: NothingNeeded, finishes: true},
+	} {
+		testHeldQueue(t, tc.topic, func(f *heldQueue) {
+			f.committed = tc.committed
+			f.image.Features[cluster.FeatureQueue] = cluster.RoutingLevel
+			f.image.GroupConfigs[group]["share.delivery.count.limit"] = "-1"
+			f.image.Version++
+			const jobs = 40
+			for range jobs {
+				f.enqueue(value("job"))
+			}
+			first := log.Offset(0)
+			for range 30 {
+				for range 40 {
+					f.receive("m", jobs)
+					f.must(f.acknowledge("m", share.Release, first, jobs-1))
+				}
+				if tc.finishes {
+					f.receive("m", 1)
+					f.must(f.acknowledge("m", share.Accept, first, first))
+					first++
+				}
+				f.tendEach(reclaimPause / 8)
+			}
+			if size := f.partition().Size(); size > reclaimSegment*2 {
+				t.Errorf("%s: the log has %d bytes", name, size)
+			}
+			f.restart()
+			if got := len(f.receive("m", jobs)); got != int(jobs-first) {
+				t.Errorf("%s: %d jobs are left, want %d", name, got, jobs-first)
+			}
+		})
+	}
+}
+
 // A replica that copies the log gets gaps in place of the entries that cancelled the jobs.
 func TestCancellationsAreRestated(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {

@@ -57,7 +57,8 @@ func TestStoredVHostKeepsItsPrefix(t *testing.T) {
 		}
 	}
 	slices.Sort(topics)
-	if want := []string{"_____--b", "_______." + hash([]byte("товар")) + "--b", "_shop--b"}; !slices.Equal(topics, want) {
+	hashed := "_______." + hash([]byte("товар")) + "--b"
+	if want := []string{"_____--b", hashed, "_shop--b"}; !slices.Equal(topics, want) {
 		t.Errorf("topics %q, want %q", topics, want)
 	}
 	want := []string{
