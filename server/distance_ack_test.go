@@ -8,8 +8,7 @@ import (
 	"balsa/test/harness/amqpclient"
 )
 
-// The acquisition must not wait for the commit of earlier acknowledgements, which linger and then leave
-// at any time.
+// The acquisition must not wait for the commit of earlier acknowledgements.
 func TestNextDeliveryTakesOneCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const messages = 30

@@ -20,6 +20,9 @@ type AcknowledgeArgs struct {
 	// Keep allows the Engine to keep the decision for a few milliseconds and to propose it together
 	// with others (deferChange). Set it if no client waits for the result yet.
 	Keep bool
+	// Unawaited is Keep for a member that does not wait at all, and repeats its acknowledgements if
+	// Decision.Outcome reports a failure. The decision is kept for up to maxUnawaited.
+	Unawaited bool
 	// Cancel makes this a call of Engine.Cancel for the first offset in Acks.
 	Cancel bool
 	// Purge discards all waiting records in place of Acks: see Decision.Purged.
@@ -75,10 +78,14 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 		e.keepError(s, change.Runs, a.Error)
 	}
 	d := &Decision{}
-	if a.Keep {
+	switch {
+	case a.Unawaited:
+		d.deferred = e.deferChange(s, change, maxUnawaited)
+		e.followUp(s)
+	case a.Keep:
 		d.deferred = e.deferChange(s, change, maxDefer)
 		e.followUp(s)
-	} else {
+	default:
 		d.proposals = []Proposal{e.propose(s, change)}
 	}
 	e.wakeNextFetch(s) // for released records, and for those that waited for a key or a lock

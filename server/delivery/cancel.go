@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -77,6 +78,28 @@ func (e *Engine) promote(s *sharePartition, offset log.Offset) {
 func (e *Engine) Done(offset log.Offset) bool {
 	open, groups := e.undecidedGroups(offset)
 	return groups > 0 && len(open) == 0
+}
+
+// AwaitDone waits for the commit of each decision that has finished a record, so that Done knows of it.
+// Errors are those of Decision.Wait.
+func (e *Engine) AwaitDone(ctx context.Context, offset log.Offset) error {
+	var decisions []*Decision
+	e.mu.Lock()
+	for group, undecided := range e.replicated.undecided(offset) {
+		if s := e.partitions[group]; undecided && s != nil && s.leader != nil {
+			state := s.leader.At(offset).State
+			if offset < s.leader.Start() || state != share.Available && state != share.Acquired {
+				decisions = append(decisions, s.decisionsInFlight())
+			}
+		}
+	}
+	e.mu.Unlock()
+	for _, d := range decisions {
+		if err := d.Wait(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Needs says whether a record waits or is in flight for a group, by the replicated state.

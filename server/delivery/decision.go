@@ -33,6 +33,23 @@ func (d *Decision) Wait(ctx context.Context) error {
 	return nil
 }
 
+// Outcome says whether the decision has settled, and whether it has failed. Unlike Wait, it does not
+// hasten the proposal.
+func (d *Decision) Outcome() (settled, failed bool) {
+	proposals := d.proposals
+	if d.deferred != nil {
+		d.deferred.engine.mu.Lock()
+		p := d.deferred.proposal
+		d.deferred.engine.mu.Unlock()
+		if p == nil {
+			return false, false
+		}
+		proposals = append(slices.Clip(proposals), p)
+	}
+	settled = !slices.ContainsFunc(proposals, func(p Proposal) bool { return !p.Settled() })
+	return settled, slices.ContainsFunc(proposals, Proposal.Failed)
+}
+
 // decisionsInFlight returns the decisions of s that may not be committed yet. The caller holds
 // e.mu.
 func (s *sharePartition) decisionsInFlight() *Decision {
@@ -102,6 +119,8 @@ type deferredDecisions struct {
 const (
 	// maxDefer is the longest time for which an acknowledgement is deferred.
 	maxDefer = 5 * time.Millisecond
+	// maxUnawaited replaces it if nobody waits for the commit. The acknowledgement is in effect meanwhile.
+	maxUnawaited = 100 * time.Millisecond
 	// maxDeferredRuns bounds the runs of records in deferredDecisions.
 	maxDeferredRuns = 1000
 )

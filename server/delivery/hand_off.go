@@ -146,10 +146,19 @@ func (e *Engine) acquireProposed(s *sharePartition, a *AcquireArgs, b share.Batc
 // proposeBehind proposes a change about records that were just proposed. It takes effect only if
 // the log ends at offset end when the entry is written. The caller has held e.mu since the change.
 func (e *Engine) proposeBehind(s *sharePartition, c share.Change, end log.Offset) Proposal {
+	var merged *deferredDecisions
+	if d := s.deferred; d != nil && d.delay > maxDefer { // no client would hear of their failure
+		if both, ok := d.change.Then(c); ok {
+			c, merged, s.deferred = both, d, nil
+			d.timer.Stop()
+		}
+	}
 	e.proposeDeferred(s) // in an entry of its own, which takes effect in any case
 	decided := entry{op: opChange, group: s.group, change: c}
 	p := e.Log.ProposeBehind(e.term.Epoch, end, decided.encode())
-	s.inFlight = append(s.inFlight, p)
+	if s.inFlight = append(s.inFlight, p); merged != nil {
+		merged.proposal = p
+	}
 	return p
 }
 

@@ -34,11 +34,13 @@ func (p *Partition) produceOnce(b batch.Batch, h batch.Header, opts produceOptio
 	if err != nil {
 		return nil, err
 	}
-	if d.untilDone {
-		p.freeRefusedIDs(d, all.ids)
-	}
 	ctx, cancel := context.WithTimeout(p.life, readyTimeout)
 	defer cancel()
+	if d.untilDone {
+		if err := p.freeIDs(ctx, d, all.ids); err != nil {
+			return nil, err
+		}
+	}
 	for {
 		a, original, err := p.produceNew(d, b, h, all, opts)
 		if original == nil {
@@ -50,9 +52,9 @@ func (p *Partition) produceOnce(b batch.Batch, h batch.Header, opts produceOptio
 	}
 }
 
-// freeRefusedIDs frees those of the ids whose records wait only for groups that do not want them.
-// Otherwise a duplicate would be dropped although no worker will get its original.
-func (p *Partition) freeRefusedIDs(d *deduplication, ids []recordID) {
+// freeIDs frees those of the ids whose records wait only for the commit of their acknowledgement, or for
+// groups that do not want them. Otherwise a duplicate would be dropped although no worker will get its original.
+func (p *Partition) freeIDs(ctx context.Context, d *deduplication, ids []recordID) error {
 	taken := map[recordID]log.Offset{}
 	p.mu.Lock()
 	if p.ids == d {
@@ -65,12 +67,16 @@ func (p *Partition) freeRefusedIDs(d *deduplication, ids []recordID) {
 	}
 	p.mu.Unlock()
 	for id, offset := range taken {
+		if err := p.delivery.AwaitDone(ctx, offset); err != nil {
+			return err
+		}
 		if p.delivery.Refused(offset) {
 			p.mu.Lock()
 			d.open.free(id, offset)
 			p.mu.Unlock()
 		}
 	}
+	return nil
 }
 
 // identities are the ids of a batch's records.

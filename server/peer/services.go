@@ -62,6 +62,8 @@ const (
 
 	FollowerRead = 53 // as ReadIndex, with the caller as one of the majority
 
+	Accept = 54 // as Credit, with the consumer's acknowledgements
+
 	Clock = 60 // tells the time of a broker's system clock
 )
 
@@ -129,6 +131,8 @@ var services = [...]rules{
 
 	FollowerRead: {"FollowerRead", 3 * time.Second, small, fenced},
 
+	Accept: {"Accept", 10 * time.Second, lists, liveProcess},
+
 	Clock: {"Clock", time.Second, small, liveProcess},
 }
 
@@ -138,7 +142,7 @@ func MayRelay(number uint8) bool {
 	switch number % enveloped {
 	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
 		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders, Traffic, Census,
-		Credit, Push, Lease:
+		Credit, Push, Lease, Accept:
 		return true
 	}
 	return false

@@ -37,6 +37,7 @@ func (b *storing) blockPublishers(messages []outgoing) {
 		if c := o.channel.conn; c.alive.Err() != nil {
 			c.mu.Lock()
 			o.finish(kerr.KafkaStorageError)
+			o.channel.flushConfirms()
 			c.endSending(o.bytes)
 			c.mu.Unlock()
 			messages[i] = outgoing{}
@@ -67,5 +68,8 @@ func (c *conn) block(n int) {
 		c.send(0, &amqp.ConnectionBlocked{Reason: "low on disk"})
 	case c.blockedBy == 0:
 		c.send(0, &amqp.ConnectionUnblocked{})
+	}
+	for _, ch := range c.channels {
+		ch.resumeSettlements()
 	}
 }

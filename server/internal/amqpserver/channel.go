@@ -23,20 +23,19 @@ type channel struct {
 	replyAddress string // for direct replies; empty: it consumes none
 
 	// Guarded by conn.mu:
-	busy         bool      // there is an executor
-	commands     []command // wait for the executor
-	closing      bool      // channel.close was sent
-	failure      *amqp.Close
-	confirms     confirms
-	consumers    map[string]*consumer // by tag
-	replyTag     string               // of the consumer of direct replies
-	shared       credit               // of all consumers together
-	unacked      unacked
-	line         []inLine // see credit.go
-	getter       *getter  // of the last basic.get, or nil
-	ackTimer     ackTimer
-	lingering    []settlement // see ackLinger
-	lingersShort bool         // a timer of ackLinger runs for them
+	busy      bool      // there is an executor
+	commands  []command // wait for the executor
+	closing   bool      // channel.close was sent
+	failure   *amqp.Close
+	confirms  confirms
+	consumers map[string]*consumer // by tag
+	replyTag  string               // of the consumer of direct replies
+	shared    credit               // of all consumers together
+	unacked   unacked
+	line      []inLine // see credit.go
+	getter    *getter  // of the last basic.get, or nil
+	ackTimer  ackTimer
+	order     order
 }
 
 // command is work for the executor of a channel: a client's method, a fault in its frames, or a

@@ -8,9 +8,10 @@ import (
 
 // confirms follows the publishes of a channel until they are stored, also without confirm.select.
 type confirms struct {
-	selected bool
-	last     uint64    // the sequence number of the latest publish
-	open     list.List // of *publishing, the oldest first
+	selected  bool
+	published uint64    // the number of the latest publish, also without confirm.select
+	last      uint64    // the sequence number of the latest publish
+	open      list.List // of *publishing, the oldest first
 	// The next basic.ack confirms count messages, up to the sequence number upTo.
 	upTo, count uint64
 	refusals    int // since the last tx.commit
@@ -27,6 +28,8 @@ func (ch *channel) selectConfirms() *amqp.Error {
 }
 
 func (c *confirms) add(p *publishing) {
+	c.published++
+	p.number = c.published
 	if p.element = c.open.PushBack(p); c.selected {
 		c.last++
 		p.sequence = c.last
@@ -69,8 +72,10 @@ func (p *publishing) returnUnroutable() {
 	}
 }
 
-// flushConfirms confirms the oldest messages with one frame. The caller holds conn.mu.
+// flushConfirms confirms the oldest messages with one frame, and sends the settlements that have waited for
+// them. The caller holds conn.mu.
 func (ch *channel) flushConfirms() {
+	ch.resumeSettlements()
 	if c := &ch.confirms; c.count > 0 {
 		ch.conn.send(ch.number, &amqp.BasicAck{Tag: c.upTo, Multiple: c.count > 1})
 		c.count = 0

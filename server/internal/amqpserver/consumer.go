@@ -57,8 +57,8 @@ func (c *consumer) Deliver(from *push.Session, messages []push.Message) (taken i
 			c.starve(len(m.Value))
 			return i
 		}
-		d := &delivery{from: from, lock: m.Lock, lingers: rules.lingers, reader: &c.reader, sent: now}
-		if d.final = c.noAck && rules.exclusive; !c.noAck {
+		d := &delivery{from: from, lock: m.Lock, reader: &c.reader, sent: now}
+		if !c.noAck {
 			d.consumer = c
 		}
 		ch.server.traffic.countDelivery(d, true, c.noAck)

@@ -50,7 +50,7 @@ func fitting(headers amqp.Table) (kept amqp.Table) {
 func (ch *channel) track(d *delivery, noAck bool) (tag uint64) {
 	ch.server.counts.delivered.Add(1)
 	if d.tag = ch.unacked.nextTag(); noAck {
-		ch.queueSettlements(settlement{d, queue.Accept})
+		ch.startSettlements(settlement{d, queue.Accept})
 		return d.tag
 	}
 	if d.consumer != nil {

@@ -68,7 +68,7 @@ func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
 		refused = amqp.Errorf(amqp.ConnectionForced, "the connection has ended")
 	}
 	if refused != nil {
-		ch.queueSettlements(settlement{got.delivery, queue.Return})
+		ch.startSettlements(settlement{got.delivery, queue.Return})
 		return refused
 	}
 	ch.server.traffic.countDelivery(got.delivery, false, m.NoAck)

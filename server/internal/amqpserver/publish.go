@@ -24,6 +24,7 @@ type publishing struct {
 	route     routing.Route
 
 	// Guarded by conn.mu:
+	number   uint64 // among the publishes of its channel
 	sequence uint64 // of its confirm; 0: it gets none
 	element  *list.Element
 	pending  int  // answers that it waits for
@@ -152,7 +153,7 @@ func (ch *channel) forward(p *publishing) {
 	if _, direct := requesterNode(&p.Message); direct {
 		c.beginSending(p.bytes)
 		p.pending++
-		s.replies.add(p.Key, p)
+		ch.publishInOrder(nil, func() { s.replies.add(p.Key, p) })
 	}
 	for _, queue := range p.route.Queues {
 		t := image.TopicsByName[c.resolve(queue).Topic()]
@@ -167,7 +168,7 @@ func (ch *channel) forward(p *publishing) {
 		c.beginSending(p.bytes)
 		p.pending++
 		s.traffic.countCopy(p, t)
-		s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, copied, queue})
+		ch.publishInOrder(t, func() { s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, copied, queue}) })
 	}
 	p.answered()
 	ch.flushConfirms()

@@ -49,10 +49,10 @@ func (ch *channel) catchUp(queue routing.Name) {
 	ch.conn.awaitConsumer(queue)
 	ctx, cancel := context.WithTimeout(s.life, catchUpTimeout)
 	defer cancel()
+	ch.awaitSettlements(ctx) // first, because publishes may wait for them
 	if s.counts.fullDisks.Load() == 0 {
 		s.outboxes.wait(ctx, outboxKey{ch.conn.client, queue.Topic()})
 	}
-	ch.awaitSettlements(ctx)
 }
 
 // uniqueName returns a name that nobody can guess.

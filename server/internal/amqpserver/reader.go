@@ -32,20 +32,16 @@ type reader struct {
 
 // deliveryRules are the settings of a queue in one version of the metadata.
 type deliveryRules struct {
-	version                    uint64
-	quorum, lingers, exclusive bool
-	timeout                    time.Duration // for an acknowledgement; 0: none
+	version uint64
+	quorum  bool
+	timeout time.Duration // for an acknowledgement; 0: none
 }
 
 func (r *reader) currentRules() deliveryRules {
 	s := r.channel.server
 	if image := s.Machine.Image(); r.rules.version != image.Version {
-		topic := r.queue.Topic()
-		q := image.Routing.Queue(topic)
-		r.rules = deliveryRules{
-			image.Version, q.Quorum(), mayLinger(s.Resolver, image, topic), q.IsExclusive(),
-			cmp.Or(r.timeout, q.ConsumerTimeout()),
-		}
+		q := image.Routing.Queue(r.queue.Topic())
+		r.rules = deliveryRules{image.Version, q.Quorum(), cmp.Or(r.timeout, q.ConsumerTimeout())}
 	}
 	return r.rules
 }

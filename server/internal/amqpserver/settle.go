@@ -67,7 +67,7 @@ func (ch *channel) finish(all []settlement) {
 	}
 	all = ch.finishStreamed(all)
 	refund(all, false)
-	ch.queueSettlements(all...)
+	ch.settleInOrder(all)
 }
 
 // refund returns the credit of the requeued deliveries, or else of the others. The caller holds conn.mu.
@@ -141,7 +141,7 @@ func (ch *channel) sendSettlements(all []settlement) {
 	ch.conn.mu.Lock()
 	defer ch.conn.mu.Unlock()
 	for i, s := range all {
-		if len(errs) > 0 && errs[receipts[i]] != nil {
+		if s.applied = true; len(errs) > 0 && errs[receipts[i]] != nil {
 			from.Abandon(s.lock)
 		} else {
 			from.Settled(s.lock)
@@ -151,6 +151,7 @@ func (ch *channel) sendSettlements(all []settlement) {
 		ch.lose(from, failed)
 	}
 	refund(all, true)
+	ch.advance()
 }
 
 // failureOf returns an error of some settlements that the client must hear of, or nil. A message that is

@@ -18,10 +18,12 @@ type delivery struct {
 	reader   *reader // that has got it
 
 	inTransaction bool // it is acknowledged, but not committed
-	lingers       bool // see mayLinger
-	final         bool // see finalLinger
+	applied       bool // its queue's leader knows its settlement, or that has failed
 	done          bool
 }
+
+// Held implements push.Ack.
+func (d *delivery) Held() push.Lock { return d.lock }
 
 // unacked has the deliveries of a channel that wait for an acknowledgement.
 type unacked struct {

@@ -12,16 +12,10 @@ import (
 
 // serveUpdate answers a session, on the leader of its partition.
 func (s *Service) serveUpdate(ctx context.Context, from raft.NodeID, u update) (updated, error) {
-	owner, valid := processIn(u.member)
-	switch {
-	case !valid:
-		return updated{err: kerr.InvalidRequest}, nil
-	case !s.Trusted && from != s.process.node:
-		return updated{err: kerr.ClusterAuthorizationFailed}, nil
+	l, p, err := s.admitUpdate(from, &u)
+	if err != nil {
+		return updated{err: err}, nil
 	}
-	s.mu.Lock()
-	l, p := s.renew(owner), s.pushers[u.target]
-	s.mu.Unlock()
 	if u.attach != nil {
 		lost, err := s.attach(ctx, &u, l)
 		return updated{err: err, lease: l.id, lost: lost}, nil
@@ -30,6 +24,20 @@ func (s *Service) serveUpdate(ctx context.Context, from raft.NodeID, u update) (
 		return updated{err: kerr.ShareSessionNotFound}, nil
 	}
 	return updated{lease: l.id}, nil
+}
+
+// admitUpdate checks the sender of an update, and renews its lease. The pusher is nil if there is none.
+func (s *Service) admitUpdate(from raft.NodeID, u *update) (*lease, *pusher, error) {
+	owner, valid := processIn(u.member)
+	switch {
+	case !valid:
+		return nil, nil, kerr.InvalidRequest
+	case !s.Trusted && from != s.process.node:
+		return nil, nil, kerr.ClusterAuthorizationFailed
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.renew(owner), s.pushers[u.target], nil
 }
 
 // update applies the call of an attached session. It returns false if the session is not attached.

@@ -16,7 +16,7 @@
 //   - The session grants credit. The leader acquires records within it, and pushes them after the commit.
 //   - The answer to a push names the records that the consumer could not take. They go back to the
 //     queue, and their delivery does not count.
-//   - Acknowledgements are ordinary ShareAcknowledge requests.
+//   - Acknowledgements travel with the credit (accept.go). Requeues and rejects are ShareAcknowledge requests.
 //   - Each process renews one lease at each broker. When the lease ends, a leader releases the records
 //     of all its sessions.
 //

@@ -15,6 +15,8 @@ const (
 	creditService peer.Service[update, updated]  = peer.Credit
 	pushService   peer.Service[parcel, receipt]  = peer.Push
 	leaseService  peer.Service[renewal, renewed] = peer.Lease
+
+	acceptService peer.Service[acceptance, accepted] = peer.Accept
 )
 
 // target is the state of one group on one partition.
@@ -56,6 +58,17 @@ type updated struct {
 	err   error
 	lease uint64
 	lost  []Lock
+}
+
+// acceptance is the update of an attached session, with the records that its consumer has finished.
+type acceptance struct {
+	update
+	locks []Lock
+}
+
+type accepted struct {
+	err       error
+	committed int64 // how many acknowledgements of the session's epoch are
 }
 
 type parcel struct {
@@ -131,6 +144,19 @@ func (u *updated) Fields(f *peer.Fields) {
 	peer.Error(f, &u.err)
 	peer.Fixed64(f, &u.lease)
 	lockFields(f, &u.lost)
+}
+
+// Fields implements peer.Message.
+func (a *acceptance) Fields(f *peer.Fields) {
+	a.update.Fields(f)
+	lockFields(f, &a.locks)
+}
+
+// Fields implements peer.Message.
+func (a *accepted) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.Error(f, &a.err)
+	peer.Int(f, &a.committed)
 }
 
 // Fields implements peer.Message.

@@ -35,6 +35,9 @@ type recipient struct {
 	sending      bool       // a goroutine sends them
 	removed      bool
 
+	committed   int64 // acknowledgements
+	uncommitted []uncommitted
+
 	turn        uint64 // its last one
 	pausedUntil time.Time
 	activeSince time.Time // see pusher.holdBackSuccessors

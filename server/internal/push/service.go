@@ -59,6 +59,8 @@ type Service struct {
 	leaders  map[raft.NodeID]*leaderLink
 	pushers  map[target]*pusher
 	leases   map[process]*lease
+
+	unconfirmed []*Session // see confirmAcks
 }
 
 // New returns a Service, and lets the other brokers call it.
@@ -71,6 +73,7 @@ func New(c Config) *Service {
 	}
 	s.life, s.end = context.WithCancel(context.Background())
 	peer.Handle(c.Peers, creditService, s.serveUpdate)
+	peer.Handle(c.Peers, acceptService, s.serveAcceptance)
 	peer.Handle(c.Peers, pushService, s.serveParcel)
 	peer.Handle(c.Peers, leaseService, s.serveRenewal)
 	return s
@@ -101,6 +104,9 @@ func (s *Service) Run(ctx context.Context) {
 			return
 		}
 		s.renewAll()
+		if sessions := s.takeUnconfirmed(); len(sessions) > 0 {
+			sweeps.Go(func() { confirmAcks(sessions) })
+		}
 		if ended := s.expireLeases(); len(ended) > 0 {
 			sweeps.Go(func() { s.endLeases(ended) })
 		}

@@ -22,9 +22,12 @@ type Consumer interface {
 	// Demand says how many messages the consumer takes now.
 	Demand(*Session) Demand
 	// Deliver returns how many of the first messages the consumer has taken. It holds these until it
-	// calls Settled or Abandon. After a refusal its Demand must be 0 until it can take more. The answer
-	// to a Demand with Once may have no message. The bytes of the messages are valid only during the call.
+	// calls Settled or Abandon, or their Ack is committed. After a refusal its Demand must be 0 until it can
+	// take more. The answer to a Demand with Once may have no message. The bytes of the messages are valid
+	// only during the call.
 	Deliver(*Session, []Message) (taken int)
+	// Acknowledged reports the progress of acknowledgements that Accept has taken. The list may be empty.
+	Acknowledged(*Session, []Ack, Stage)
 	// Lost names held messages that may be delivered again.
 	Lost(*Session, []Lock)
 	// Failed reports an error of the leader. The session keeps trying until it is closed.
@@ -76,7 +79,6 @@ type Session struct {
 	detached  bool          // it must attach again
 	attached  chan struct{} // closed when it has; nil: nobody waits for that
 	running   bool          // a goroutine calls the leader
-	lazy      bool          // a timer will call Refresh
 	taken     int64         // messages in this epoch
 	granted   grant
 	asking    bool // a Demand with Once has no answer yet
@@ -85,7 +87,9 @@ type Session struct {
 	closing   bool
 	closeBy   time.Time // when it ends without the leader's consent; zero: it holds messages
 	ended     bool
-	interrupt context.CancelFunc // of a poll; nil: there is none
+	acks      acks
+	calls     context.Context    // of the present attachment
+	interrupt context.CancelFunc // ends calls, or a poll; nil: there is neither
 }
 
 // place is where a session is attached.
@@ -107,25 +111,12 @@ func (s *Service) Open(c SessionConfig) *Session {
 	return session
 }
 
-// lazyTime is how long credit gathers while the leader has enough. A receipt usually takes it along.
-const lazyTime = 25 * time.Millisecond
-
-// Refresh tells the leader that the consumer's Demand may have grown.
+// Refresh tells the leader that the consumer's Demand may have grown. While the leader has more than half of
+// it, the credit waits for the next receipt or acknowledgement.
 func (s *Session) Refresh() {
 	d, unused := s.demand(), int(s.granted.limit-s.taken)
-	switch {
-	case d.Messages == 0 || d.Once && s.asking || !d.Once && d.Messages <= unused:
-	case d.Once || 2*unused <= d.Messages:
+	if d.Messages > 0 && (d.Once && !s.asking || !d.Once && 2*unused <= d.Messages) {
 		s.start()
-	case !s.lazy:
-		s.lazy = true
-		time.AfterFunc(lazyTime, func() {
-			s.Mutex.Lock()
-			defer s.Mutex.Unlock()
-			if s.lazy = false; s.demand().Messages > int(s.granted.limit-s.taken) {
-				s.start()
-			}
-		})
 	}
 }
 
@@ -141,9 +132,7 @@ func (s *Session) Close() {
 	if s.closing {
 		return
 	}
-	if s.closing = true; s.interrupt != nil {
-		s.interrupt()
-	}
+	s.closing = true
 	s.detach()
 }
 
@@ -194,7 +183,10 @@ func (s *Session) Deleted() bool { return s.service.Image().Topics[s.Topic.ID] =
 
 // detach makes the session attach again.
 func (s *Session) detach() {
-	s.detached = true
+	if s.detached = true; s.interrupt != nil {
+		s.interrupt() // the leader may hang
+	}
+	s.Recall()
 	s.start()
 }
 

@@ -1,6 +1,7 @@
 package push
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -36,7 +37,7 @@ func (s *Session) run() {
 		case s.isOver():
 			s.finish()
 		case !s.detached:
-			if !s.sendDemand() {
+			if !s.sendUpdate() {
 				s.running = false
 				return
 			}
@@ -57,6 +58,7 @@ func (s *Session) isOver() bool {
 
 func (s *Session) finish() {
 	s.ended, s.closing = true, true
+	s.detach()
 	s.moveTo(nil)
 	s.signalAttached()
 	s.service.mu.Lock()
@@ -94,22 +96,29 @@ func (s *Session) grant(d Demand) grant {
 	return s.granted
 }
 
-func (s *Session) call(node raft.NodeID, u update) (answer updated, err error) {
-	s.unlocked(func() { answer, err = peer.Call(s.service.life, s.service.Peers, node, creditService, u) })
+func (s *Session) call(ctx context.Context, node raft.NodeID, u update) (answer updated, err error) {
+	s.unlocked(func() { answer, err = peer.Call(ctx, s.service.Peers, node, creditService, u) })
 	if err == nil {
 		err = answer.err
 	}
 	return answer, err
 }
 
-// sendDemand returns false if the leader knows the demand already.
-func (s *Session) sendDemand() bool {
-	u, isNew := s.nextUpdate()
-	if isNew {
-		_, err := s.call(s.place.Load().node, u)
-		s.detached = s.detached || err != nil
+// sendUpdate returns false if the leader knows the demand and the acknowledgements already.
+func (s *Session) sendUpdate() bool {
+	var err error
+	switch u, isNew := s.nextUpdate(); {
+	case len(s.acks.unsent) > 0 || s.acks.due:
+		err = s.sendAcks(s.place.Load(), u)
+	case isNew:
+		_, err = s.call(s.calls, s.place.Load().node, u)
+	default:
+		return false
 	}
-	return isNew
+	if err != nil {
+		s.detach()
+	}
+	return true
 }
 
 // attach begins a new epoch. It returns false if it has failed.
@@ -122,12 +131,13 @@ func (s *Session) attach() bool {
 	}
 	s.epoch++
 	s.detached, s.taken, s.granted, s.asking = false, 0, grant{}, false
+	s.acks.total, s.acks.due = 0, false
 	u, _ := s.nextUpdate()
 	u.attach = &attachment{
 		term: leader.Epoch, Profile: s.Profile, closes: !s.closeBy.IsZero(),
 		holding: delivery.Holding{Held: slices.Collect(maps.Keys(s.held)), Seen: slices.Clone(s.seen)},
 	}
-	answer, err := s.call(leader.Leader, u)
+	answer, err := s.call(s.service.life, leader.Leader, u)
 	if err != nil {
 		s.detached = true
 		if errors.Is(err, peer.ErrNoService) {
@@ -146,6 +156,7 @@ func (s *Session) attach() bool {
 	}
 	s.moveTo(&place{leader.Leader, answer.lease, s.epoch})
 	if !s.detached {
+		s.calls, s.interrupt = context.WithCancel(s.service.life)
 		s.signalAttached()
 	}
 	return true

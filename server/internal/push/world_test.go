@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,11 +29,12 @@ const group = "jobs"
 // world is also the delivery.Log and the Guard.
 type world struct {
 	*testing.T
-	image  *cluster.Image
-	topic  *cluster.Topic
-	plog   *log.Log
-	engine *delivery.Engine
-	nodes  map[raft.NodeID]*node
+	image   *cluster.Image
+	topic   *cluster.Topic
+	plog    *log.Log
+	engine  *delivery.Engine
+	nodes   map[raft.NodeID]*node
+	entries atomic.Int64
 
 	mu        sync.Mutex // guards the fields below
 	epoch     log.Epoch
@@ -173,6 +175,7 @@ func (w *world) Read(from, to log.Offset, maxBytes int, _ bool) (log.Slice, []lo
 }
 
 func (w *world) Propose(_ log.Epoch, entry []byte) delivery.Proposal {
+	w.entries.Add(1)
 	w.engine.Apply(0, entry)
 	return committed{}
 }
@@ -208,6 +211,7 @@ type client struct {
 	held     []Lock
 	lost     []Lock
 	err      error
+	stages   [Recalled + 1]int // how many acknowledgements have reached each
 }
 
 func (w *world) consume(at raft.NodeID, prefetch int, p Profile) *client {
@@ -223,6 +227,8 @@ func (w *world) consume(at raft.NodeID, prefetch int, p Profile) *client {
 func (c *client) Demand(*Session) Demand        { return Demand{Messages: max(c.prefetch-len(c.held), 0)} }
 func (c *client) Lost(_ *Session, locks []Lock) { c.lost = append(c.lost, locks...) }
 func (c *client) Failed(_ *Session, err error)  { c.err = err }
+
+func (c *client) Acknowledged(_ *Session, acks []Ack, stage Stage) { c.stages[stage] += len(acks) }
 
 func (c *client) Deliver(_ *Session, messages []Message) int {
 	messages = messages[:min(len(messages), c.Demand(nil).Messages)]

@@ -1,0 +1,88 @@
+package push
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/raft"
+	"balsa/server/peer"
+)
+
+type ackOf Lock
+
+func (a ackOf) Held() Lock { return Lock(a) }
+
+// accept acknowledges the held messages with the credit, and says whether the session has taken them.
+func (c *client) accept() (taken bool) {
+	c.Lock()
+	defer c.Unlock()
+	for _, l := range c.held {
+		taken = c.session.Accept(ackOf(l))
+	}
+	c.held = nil
+	return taken
+}
+
+func (c *client) wantStages(applied, committed, recalled int) {
+	c.world.Helper()
+	c.Lock()
+	defer c.Unlock()
+	if want := [...]int{applied, committed, recalled}; c.stages != want {
+		c.world.Errorf("applied, committed and recalled: %v, want %v", c.stages, want)
+	}
+}
+
+func TestAcksShareTheEntriesOfAcquisitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const messages = 20
+		w := newWorld(t)
+		c := w.consume(2, 1, Profile{})
+		before := w.entries.Load()
+		for range messages {
+			w.produce(1)
+			time.Sleep(moment / 10)
+			c.accept()
+			time.Sleep(moment / 10)
+		}
+		c.wantStages(messages, messages-1, 0)
+		time.Sleep(3 * tickInterval)
+		c.wantStages(messages, messages, 0)
+		if n := w.entries.Load() - before; n != messages+1 || !w.engine.Done(messages-1) {
+			t.Errorf("%d messages took %d entries", messages, n)
+		}
+	})
+}
+
+func TestNewLeaderRecallsUncommittedAcks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		c := w.consume(2, 1, Profile{})
+		w.produce(1)
+		time.Sleep(moment)
+		c.accept()
+		time.Sleep(moment / 10)
+		w.elect()
+		time.Sleep(3 * tickInterval)
+		c.wantStages(1, 0, 1)
+	})
+}
+
+func TestLeaderOfTheLastReleaseGetsOnlyCredit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.nodes[1].services[peer.Accept] = func(context.Context, raft.NodeID, []byte) ([]byte, error) {
+			return nil, peer.ErrNoService
+		}
+		c := w.consume(2, 1, Profile{})
+		w.produce(2)
+		time.Sleep(moment)
+		c.accept()
+		time.Sleep(moment)
+		c.wantStages(0, 0, 1)
+		if c.want("0/1", "1/1"); c.accept() {
+			t.Error("the session tries again")
+		}
+	})
+}
