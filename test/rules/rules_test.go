@@ -5,6 +5,7 @@ package rules
 import (
 	"time"
 
+	"balsa/internal/amqp"
 	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
@@ -53,6 +54,10 @@ func rules() []rule {
 		{
 			name: "unique-keyed", covers: "create--unique queue.deduplication.until",
 			spec: queue.Spec{Unique: true}, play: unique(mainKey),
+		},
+		{
+			name: "ack-before-publish", spec: queue.Spec{Unique: true}, play: ackBeforePublish,
+			exempt: onlyOutBy("amqp", "only AMQP has acks without an answer"),
 		},
 		{name: "unique-keyless", spec: queue.Spec{Unique: true}, play: unique(""), exempt: ownPartitioner},
 		{
@@ -138,6 +143,15 @@ func ownPartitioner(c *cell) string {
 
 func notOutBy(way, reason string) func(*cell) string {
 	return func(c *cell) string { return texts{way: reason}[c.out.name] }
+}
+
+func onlyOutBy(way, reason string) func(*cell) string {
+	return func(c *cell) string {
+		if c.out.name != way {
+			return reason
+		}
+		return ""
+	}
 }
 
 func delay(c *cell) {
@@ -243,6 +257,20 @@ func unique(key string) func(*cell) {
 		c.send(identified(key, "a", "first"), identified(key, "b-again", "second"))
 		c.takeDeduplicated([]string{"a", "b"}, "b-again")
 	}
+}
+
+// ackBeforePublish repeats the id of a message on the channel that has just acknowledged it.
+func ackBeforePublish(c *cell) {
+	c.send(identified(mainKey, "a", "first"))
+	conn := c.amqp()
+	conn.Do(&amqp.BasicConsume{Queue: c.name})
+	for tag := range uint64(3) {
+		_, err := conn.Delivery()
+		must(c, err)
+		conn.Send(1, &amqp.BasicAck{Tag: tag + 1})
+		must(c, publish(conn, c.name, []message{identified(mainKey, "a", "first")}))
+	}
+	c.wantCounts(counts{inFlight: 1})
 }
 
 func order(c *cell) {
