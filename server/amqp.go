@@ -73,7 +73,6 @@ func (s *Server) amqpConfig() amqpserver.Config {
 		Peers:     s.peers,
 		Shares:    s.remote.ShareStates,
 		Push:      s.frontEnds.push,
-		Refuses:   s.host.Refuses,
 		Control:   s.control,
 		Client:    func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
 		Rights: func(c access.Caller) *access.Rights {

@@ -56,14 +56,20 @@ func TestJobAfterItsPredecessorIsNoDuplicate(t *testing.T) {
 			publisher, job := c, sameJob("", "job")
 			if job.Exchange = "amq.fanout"; test.otherConnection {
 				publisher = d.connect(d.follower("jobs"))
+				publisher.Do()
 			}
-			c.Do(amqpclient.Bind(job.Exchange, "jobs", ""), &amqp.BasicConsume{Queue: "jobs", NoAck: test.noAck})
+			call := func(c *amqpclient.Conn, methods ...amqp.Method) {
+				_, err := c.CallOn(1, methods...)
+				d.must(err)
+			}
+			call(c, &amqp.ChannelOpen{}, amqpclient.Bind(job.Exchange, "jobs", ""),
+				&amqp.BasicConsume{Queue: "jobs", NoAck: test.noAck})
 			if test.tx {
-				c.Do(&amqp.TxSelect{})
+				call(c, &amqp.TxSelect{})
 			}
 			for tag := range uint64(5) {
 				if publisher.Write(job.Frames(1)); test.tx {
-					c.Do(&amqp.TxCommit{})
+					call(c, &amqp.TxCommit{})
 				}
 				if _, err := c.Delivery(); err != nil {
 					t.Fatalf("%s: run %d: %v", name, tag, err)
@@ -107,7 +113,9 @@ func TestAlternatingPublishesAndAcksShareCommits(t *testing.T) {
 			c := d.connect(d.nodes[0])
 			c.Do(&amqp.QueueDeclare{Queue: "jobs"}, &amqp.QueueDeclare{Queue: "results"})
 			c.Write(slices.Repeat(amqpclient.Message{Key: "jobs", Body: "job"}.Frames(1), messages))
-			c.Do(&amqp.BasicConsume{Queue: "jobs", Consumer: "c"})
+			time.Sleep(time.Second)
+			c = d.connect(d.nodes[0])
+			c.Do(&amqp.BasicConsume{Queue: "jobs"})
 			for range messages {
 				d.wantDelivery(c, "job")
 			}
@@ -116,7 +124,12 @@ func TestAlternatingPublishesAndAcksShareCommits(t *testing.T) {
 					c.Write(amqpclient.Message{Key: results}.Frames(1))
 					c.Send(1, &amqp.BasicAck{Tag: tag + 1})
 				}
-				c.Do(&amqp.QueueDeclare{Queue: results, Passive: true})
+				c.Send(1, &amqp.QueueDeclare{Queue: results, Passive: true})
+				for declared := false; !declared; {
+					a, err := c.Reply()
+					d.must(err)
+					_, declared = a.Method.(*amqp.QueueDeclareOK)
+				}
 			})
 		})
 	}

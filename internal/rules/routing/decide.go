@@ -38,6 +38,10 @@ const (
 	Restore
 )
 
+// Lose is Delete for a consumer whose client has not left, as when its node has failed. A durable auto-delete
+// queue stays. It shares its number with DeleteUnused, so a controller of release 0.5 takes it for Delete.
+const Lose = DeleteUnused
+
 // Operation is a request to change the topology.
 type Operation struct {
 	Verb       Verb
@@ -408,7 +412,7 @@ func (p *planner) consumer(c *Consumer) *amqp.Error {
 	if p.Verb.deletes() {
 		switch {
 		case !p.remove(c) || q == nil || p.InUse(topic):
-		case q.AutoDelete:
+		case q.AutoDelete && (p.Verb != Lose || !q.Durable):
 			p.removeQueue(topic)
 		default:
 			p.use(q)

@@ -41,6 +41,7 @@ type conn struct {
 	progress  sync.Cond  // memory was freed, or a goroutine has ended
 	opened    bool       // from the end of the handshake until close-ok
 	closing   bool       // the last frame was sent
+	failed    bool       // the node has closed it because of a failure in the cluster
 	output    output
 	channels  map[uint16]*channel
 	executors int                  // goroutines of channels
@@ -48,6 +49,8 @@ type conn struct {
 	storing   map[string]*consumer // by topic: see storeAhead
 	blockedBy int                  // outboxes that wait for disk space
 	memory
+
+	releaseLease func() // nil: see keepLease
 }
 
 func newConn(s *Server, socket *netio.Accepted) *conn {
@@ -205,7 +208,7 @@ func (c *conn) failLocked(reason *amqp.Error, cause amqp.MethodID) {
 	}
 	c.server.notice("closing an AMQP connection", "peer", c.address(), "reason", reason)
 	c.send(0, &amqp.ConnectionClose{Close: reason.Close(cause)})
-	c.closing = true
+	c.closing, c.failed = true, reason.Code == amqp.ConnectionForced && reason != errShutdown
 	c.progress.Broadcast()
 	time.AfterFunc(closeTimeout, c.cut)
 }
@@ -225,7 +228,9 @@ func (c *conn) release() {
 	}
 	c.countReserved(-c.reserved) // of unfinished messages
 	topics := slices.Sorted(maps.Keys(c.exclusive))
-	c.exclusive = nil
+	if c.exclusive = nil; c.releaseLease != nil {
+		defer c.releaseLease()
+	}
 	c.mu.Unlock()
 	c.awaitListing(topics...)
 	var ops []routing.Operation

@@ -48,6 +48,7 @@ func (ch *channel) consume(m *amqp.BasicConsume) *amqp.Error {
 	if taken {
 		return amqp.Errorf(amqp.NotAllowed, "attempt to reuse consumer tag '%s'", tag)
 	}
+	c.keepLease()
 	ok := &amqp.BasicConsumeOK{Consumer: tag}
 	if m.Queue == replyQueue {
 		return ch.answer(ch.consumeReplies(tag, m.NoAck), m.NoWait, ok)
@@ -130,7 +131,7 @@ func (ch *channel) unregister(consumers ...*consumer) {
 			ch.conn.fail(errTakenForDead, 0)
 		}
 		if s.state().Has(&sub.entry) {
-			ops = append(ops, routing.Operation{Verb: routing.Delete, Entry: &sub.entry})
+			ops = append(ops, routing.Operation{Verb: ch.conn.consumerEnd(), Entry: &sub.entry})
 		}
 	}
 	s.cleanUp(ops)
@@ -140,6 +141,16 @@ func (ch *channel) unregister(consumers ...*consumer) {
 	for _, sub := range consumers {
 		delete(s.consumers, sub.entry.ID.Number)
 	}
+}
+
+// consumerEnd returns the verb that removes a consumer of the connection.
+func (c *conn) consumerEnd() routing.Verb {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failed {
+		return routing.Lose
+	}
+	return routing.Delete
 }
 
 // wasReplaced reports whether the controller has removed a stopped single active consumer, which this node

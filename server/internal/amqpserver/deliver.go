@@ -53,6 +53,9 @@ func (ch *channel) track(d *delivery, noAck bool) (tag uint64) {
 		ch.startSettlements(settlement{d, queue.Accept})
 		return d.tag
 	}
+	if o := &ch.conn.output; o.delivered.IsZero() && d.from != nil {
+		o.delivered = d.sent
+	}
 	if d.consumer != nil {
 		d.consumer.credit.used++
 		ch.shared.used++

@@ -55,6 +55,7 @@ func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
 	if refused := cmp.Or(c.checkGroup(name), ch.server.use(name)); refused != nil {
 		return refused
 	}
+	c.keepLease()
 	c.awaitOutput()
 	got, refused := ch.getFrom(name)
 	if got == nil {

@@ -10,12 +10,16 @@ import (
 	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/raft"
+	"balsa/server/internal/push"
 	"balsa/server/peer"
 )
 
 // releaseTime is how long an excluded declaration is repeated. The client that excludes it may just
 // have disconnected.
 const releaseTime = 250 * time.Millisecond
+
+// sweepWait is how long a declaration waits for a sweep. A new controller may have to be elected first.
+const sweepWait = 2 * push.LeaseTime
 
 // declare is change for a queue or a consumer that another connection may exclude.
 func (c *conn) declare(queue routing.Name, entry routing.Entry) (err *amqp.Error) {
@@ -31,12 +35,12 @@ func (c *conn) declare(queue routing.Name, entry routing.Entry) (err *amqp.Error
 // otherwise be locked out by its own earlier connection, or lose its auto-delete queue with its
 // earlier consumer.
 func (c *conn) awaitSweep(topic string) {
-	timers.FollowLeader(c.alive, 2*deadAfter, func() bool { return c.server.abandoned(topic) })
+	timers.FollowLeader(c.alive, sweepWait, func() bool { return c.server.abandoned(topic) })
 }
 
 // awaitExchangeSweep waits while an auto-delete exchange is about to go with its abandoned queues.
 func (c *conn) awaitExchangeSweep(name routing.Name) {
-	timers.FollowLeader(c.alive, 2*deadAfter, func() (doomed bool) {
+	timers.FollowLeader(c.alive, sweepWait, func() (doomed bool) {
 		for b := range c.server.Machine.Image().Routing.BindingsFrom(name) {
 			if doomed = !b.ToExchange && c.server.abandoned(b.Target().Topic()); !doomed {
 				break
@@ -51,10 +55,15 @@ func (s *Server) abandoned(topic string) bool {
 	topology := s.Machine.Image().Routing
 	q := topology.Queue(topic)
 	if q.IsExclusive() {
-		return !s.exists(q.Exclusive)
+		found, _ := s.exists(q.Exclusive)
+		return !found
 	}
 	for other := range topology.ConsumersOf(topic) {
-		if matters := other.Exclusive || q != nil && q.AutoDelete; !matters || s.exists(other.ID) {
+		if !other.Exclusive && (q == nil || !q.AutoDelete) {
+			return false
+		}
+		// A durable queue outlasts a consumer whose node has failed.
+		if found, answered := s.exists(other.ID); found || !answered && !other.Exclusive && q.Durable {
 			return false
 		}
 	}
@@ -62,13 +71,9 @@ func (s *Server) abandoned(topic string) bool {
 }
 
 // exists says whether the node of a holder confirms it.
-func (s *Server) exists(h routing.Holder) bool {
-	node := raft.NodeID(h.Process.Node)
-	if !s.Alive(node) {
-		return false
-	}
-	found, err := peer.Call(s.life, s.Peers, node, holdersService, holder(h))
-	return err == nil && bool(found)
+func (s *Server) exists(h routing.Holder) (found, answered bool) {
+	answer, err := peer.Call(s.life, s.Peers, raft.NodeID(h.Process.Node), holdersService, holder(h))
+	return bool(answer), err == nil
 }
 
 // holds says whether a connection or a consumer exists in this process.

@@ -29,7 +29,9 @@ type output struct {
 	writing bool      // the writer runs
 	broken  bool      // a write has failed
 	beat    *time.Timer
-	stalled map[*consumer]struct{} // wait until unsent is below busyOutput
+	// delivered is when the oldest unacknowledged message in waiting came, or earlier; zero: there is none.
+	delivered time.Time
+	stalled   map[*consumer]struct{} // wait until unsent is below busyOutput
 }
 
 // reply sends a method.
@@ -84,10 +86,18 @@ func (c *conn) writeLoop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(o.waiting) > 0 {
-		buffer := o.waiting[0]
-		o.waiting = slices.Delete(o.waiting, 0, 1)
+		if c.outlastedLease() {
+			c.failed = true
+			c.cut()
+		}
+		buffer, open := o.waiting[0], c.alive.Err() == nil
+		if o.waiting = slices.Delete(o.waiting, 0, 1); len(o.waiting) == 0 {
+			o.delivered = time.Time{}
+		}
 		c.mu.Unlock()
-		c.writeSocket(*buffer)
+		if open {
+			c.writeSocket(*buffer)
+		}
 		c.mu.Lock()
 		c.countOutput(-len(*buffer))
 		if *buffer = (*buffer)[:0]; cap(*buffer) <= 4*busyOutput {

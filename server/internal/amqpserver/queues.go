@@ -118,6 +118,7 @@ func (c *conn) createQueue(name routing.Name, m *amqp.QueueDeclare) *amqp.Error 
 	q := &routing.Queue{Name: name, Durable: m.Durable, AutoDelete: m.AutoDelete, Arguments: m.Arguments}
 	if m.Exclusive {
 		q.Exclusive, q.Durable = c.id, false
+		c.keepLease()
 	}
 	if err := c.declare(name, q); err != nil || !m.Exclusive {
 		return err

@@ -56,15 +56,21 @@ func requesterNode(m *routing.Message) (_ raft.NodeID, direct bool) {
 	return raft.NodeID(node), err == nil
 }
 
-// findRequester answers the declaration by which a server checks that its requester is still there.
+// probeTimeout is how long findRequester waits for another node.
+const probeTimeout = time.Second
+
+// findRequester answers the declaration by which a server checks that its requester is still there. While
+// the requester's node does not answer, its lease decides.
 func (c *conn) findRequester(address string) *amqp.Error {
 	if address == replyQueue {
 		return nil
 	}
-	if node, ok := requesterNode(&routing.Message{Key: address}); ok && c.server.Alive(node) {
-		outcomes, err := c.server.callRequesters(node, replies{{vhost: c.vhost, address: address}})
-		if err != nil || outcomes[0] != noRequester {
-			return queueError(c.nameOf(address), err)
+	if node, ok := requesterNode(&routing.Message{Key: address}); ok {
+		ctx, cancel := context.WithTimeout(c.server.life, probeTimeout)
+		defer cancel()
+		outcomes, err := c.server.callRequesters(ctx, node, replies{{vhost: c.vhost, address: address}})
+		if err == nil && outcomes[0] != noRequester || err != nil && c.server.Push.Lives(node) {
+			return nil
 		}
 	}
 	return routing.NoQueue(c.nameOf(address))
@@ -83,7 +89,7 @@ func (s *Server) sendReplies(_ string, batch []*publishing) {
 			request = append(request, reply{p.channel.conn.vhost, p.Key, p.Properties.Encode(), p.Body})
 			bytes += p.bytes
 		}
-		outcomes, err := s.callRequesters(node, request)
+		outcomes, err := s.callRequesters(s.life, node, request)
 		for i, p := range batch[:len(request)] {
 			c := p.channel.conn
 			c.mu.Lock()
@@ -97,11 +103,11 @@ func (s *Server) sendReplies(_ string, batch []*publishing) {
 	}
 }
 
-func (s *Server) callRequesters(node raft.NodeID, request replies) (replyOutcomes, error) {
+func (s *Server) callRequesters(ctx context.Context, node raft.NodeID, request replies) (replyOutcomes, error) {
 	if _, known := s.Machine.Image().Brokers[node]; !known {
 		return make(replyOutcomes, len(request)), nil
 	}
-	outcomes, err := peer.Call(s.life, s.Peers, node, repliesService, request)
+	outcomes, err := peer.Call(ctx, s.Peers, node, repliesService, request)
 	if err == nil && len(outcomes) != len(request) {
 		err = peer.ErrMalformed
 	}

@@ -37,7 +37,6 @@ type Config struct {
 	Resolver  *cluster.Resolver
 	Contact   Contact
 	Alive     func(raft.NodeID) bool
-	Refuses   func(raft.NodeID) bool // see push.Config
 	HasLeader func(raft.GroupID) bool
 	Replica   func(raft.GroupID) *raft.Group // returns nil if this node has none
 	Peers     *peer.Peers
@@ -157,13 +156,15 @@ func (s *Server) Serve(socket *netio.Accepted) {
 	s.serving.Done()
 }
 
+var errShutdown = amqp.Errorf(amqp.ConnectionForced, "broker forced connection closure with reason 'shutdown'")
+
 // Shutdown closes all connections. It returns when their messages are stored or released. If ctx
 // ends first, it abandons that work.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.mu.Lock()
 	s.stop()
 	s.mu.Unlock()
-	s.closeAll(amqp.Errorf(amqp.ConnectionForced, "broker forced connection closure with reason 'shutdown'"))
+	s.closeAll(errShutdown)
 	defer s.end()
 	defer context.AfterFunc(ctx, s.end)()
 	s.serving.Wait()

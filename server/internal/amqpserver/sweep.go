@@ -4,33 +4,26 @@ import (
 	"time"
 
 	"balsa/internal/amqp"
-	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/cluster"
-	"balsa/server/internal/push"
 )
 
 const (
 	sweepInterval = 500 * time.Millisecond
-	// deadAfter is how long a node must be unreachable before it loses its consumers and exclusive
-	// queues.
-	deadAfter = 5 * time.Second
 	// strandedAfter is how long an exclusive queue may be without a leader.
 	strandedAfter = 15 * time.Second
 )
 
 // sweeper finds the consumers and temporary queues that must go. Each node looks after its own, whose
-// removal may have failed. The controller also looks after those of dead processes.
-// A new controller starts all times anew, which removes nothing early.
+// removal may have failed. The controller also looks after those of processes whose leases have ended.
 type sweeper struct {
 	own       routing.Process
 	holds     func(routing.Holder) bool // says whether a holder of this process exists
 	alive     func(raft.NodeID) bool
-	refuses   func(raft.NodeID) bool
+	ended     func(map[routing.Process]bool) map[routing.Process]bool // see push.Service.Ended
 	hasLeader func(raft.GroupID) bool
 
-	silent     stopwatch[routing.Process]
 	leaderless stopwatch[cluster.TopicID]
 	lists      sweepLists
 }
@@ -58,7 +51,7 @@ func (s *Server) sweep(w *sweeper) {
 			c.fail(amqp.Errorf(amqp.ConnectionForced, "the only replica of %s is unavailable", q.Name.AsQueue()), 0)
 		}
 	}
-	s.cleanUp(w.due(image, controls, time.Now()))
+	s.cleanUp(w.due(image, controls))
 }
 
 // stranded returns this node's exclusive queues whose only replica has not led for strandedAfter, as after
@@ -77,37 +70,24 @@ func (w *sweeper) stranded(image *cluster.Image, now time.Time) (queues []*routi
 	return queues
 }
 
-// hasEnded says whether a process has a successor, or its node has left the cluster.
-func hasEnded(image *cluster.Image, p routing.Process) bool {
-	return image.Brokers[raft.NodeID(p.Node)].Incarnation != p.Incarnation
-}
-
 // due returns the operations of one sweep. controls says whether this node is the controller.
-func (w *sweeper) due(image *cluster.Image, controls bool, now time.Time) (ops []routing.Operation) {
-	w.silent.beginSweep()
-	gone := func(h routing.Holder, single bool) bool {
-		switch ended := hasEnded(image, h.Process); {
-		case h.Process == w.own:
-			return !w.holds(h)
-		case !controls || !ended && w.alive(raft.NodeID(h.Process.Node)):
-			return false
-		case single && image.Feature(cluster.FeatureQueue) < queueing.MarksLevel:
-			// Release 0.4 has no leases, so its locks must end before the successor begins.
-			return w.silent.elapsed(h.Process, now) >= push.PolledLock
-		default: // a successor waits for the messages, so a refused connection is proof enough
-			refused := single && w.refuses(raft.NodeID(h.Process.Node))
-			return w.silent.elapsed(h.Process, now) >= deadAfter || ended || refused
+func (w *sweeper) due(image *cluster.Image, controls bool) (ops []routing.Operation) {
+	lists, watched := w.lists.in(image.Routing), map[routing.Process]bool{}
+	for p := range lists.processes {
+		if controls && p != w.own && !w.mayNotRenew(image, p) {
+			watched[p] = true
 		}
 	}
-	t := image.Routing
-	for _, q := range w.lists.in(t).temporary {
-		if q.IsExclusive() && gone(q.Exclusive, false) {
+	ended := w.ended(watched)
+	gone := func(h routing.Holder) bool { return ended[h.Process] || h.Process == w.own && !w.holds(h) }
+	for _, q := range lists.temporary {
+		if gone(q.Exclusive) {
 			ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q})
 		}
 	}
-	for _, c := range w.lists.in(t).consumers {
-		if gone(c.id, c.singleActive) {
-			ops = append(ops, routing.Operation{Verb: routing.Delete, Entry: c.entry})
+	for _, c := range lists.consumers {
+		if gone(c.ID) {
+			ops = append(ops, routing.Operation{Verb: routing.Lose, Entry: c})
 		}
 	}
 	return ops

@@ -7,27 +7,22 @@ import "balsa/internal/rules/routing"
 type sweepLists struct {
 	of        routing.Topology
 	temporary []*routing.Queue // exclusive
-	consumers []listedConsumer
-}
-
-type listedConsumer struct {
-	entry        *routing.Consumer
-	id           routing.Holder
-	singleActive bool // of its queue
+	consumers []*routing.Consumer
+	processes map[routing.Process]bool // that have one of them
 }
 
 func (l *sweepLists) in(t routing.Topology) *sweepLists {
 	if l.of == t {
 		return l
 	}
-	*l = sweepLists{of: t}
+	*l = sweepLists{of: t, processes: map[routing.Process]bool{}}
 	for q := range t.Queues() {
 		if q.IsExclusive() {
-			l.temporary = append(l.temporary, q)
+			l.temporary, l.processes[q.Exclusive.Process] = append(l.temporary, q), true
 		}
 	}
 	for c := range t.Consumers() {
-		l.consumers = append(l.consumers, listedConsumer{c, c.ID, t.Queue(c.Queue.Topic()).SingleActive()})
+		l.consumers, l.processes[c.ID.Process] = append(l.consumers, c), true
 	}
 	return l
 }

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/amqp"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/raft"
@@ -12,54 +11,44 @@ import (
 )
 
 func TestSweep(t *testing.T) {
-	const never = time.Minute
-	holderAt := func(node int32, incarnation byte, number uint64) routing.Holder {
-		return routing.Holder{Process: routing.Process{Node: node, Incarnation: [16]byte{incarnation}}, Number: number}
+	holderAt := func(node int32, number uint64) routing.Holder {
+		return routing.Holder{Process: routing.Process{Node: node, Incarnation: [16]byte{1}}, Number: number}
 	}
-	own, closed := holderAt(1, 1, 1), holderAt(1, 1, 2)
-	remote, restarted, silent := holderAt(2, 1, 1), holderAt(2, 9, 1), holderAt(3, 1, 1)
-	killed := holderAt(0, 1, 1)
-	single := amqp.Table{}.With(routing.ArgSingleActive, true)
+	own, closed := holderAt(1, 1), holderAt(1, 2)
+	renews, answers, silent := holderAt(0, 1), holderAt(2, 1), holderAt(3, 1)
 	for name, c := range map[string]struct {
-		exclusive, consumer routing.Holder
-		arguments           amqp.Table
-		follower, upgrading bool
-		want                time.Duration
+		holder                     routing.Holder
+		follower, upgrading, swept bool
 	}{
-		"an open connection":            {exclusive: own, want: never},
-		"a closed connection":           {exclusive: closed, follower: true},
-		"a live node":                   {exclusive: remote, consumer: remote, want: never},
-		"a restarted node":              {exclusive: restarted},
-		"a silent node":                 {consumer: silent, want: deadAfter},
-		"a silent node, for a follower": {consumer: silent, follower: true, want: never},
-		"a single active consumer":      {consumer: silent, arguments: single, want: deadAfter},
-		"one on a killed node":          {consumer: killed, arguments: single},
-		"another on a killed node":      {consumer: killed, want: deadAfter},
-		"one during an upgrade":         {consumer: killed, arguments: single, upgrading: true, want: 15 * time.Second},
+		"an open connection":             {holder: own},
+		"a closed connection":            {holder: closed, follower: true, swept: true},
+		"a silent node with a lease":     {holder: renews},
+		"an ended lease":                 {holder: answers, swept: true},
+		"an ended lease, for a follower": {holder: silent, follower: true},
+		"a live node of release 0.5":     {holder: answers, upgrading: true},
+		"a silent node of release 0.5":   {holder: silent, upgrading: true, swept: true},
 	} {
 		image := cluster.NewImage()
 		if !c.upgrading {
-			image.Features = map[string]int16{cluster.FeatureQueue: queueing.MarksLevel}
+			image.Features = map[string]int16{cluster.FeatureQueue: queueing.SourcesLevel}
 		}
 		for node := range raft.NodeID(4) {
 			image.Brokers[node] = cluster.Broker{Incarnation: [16]byte{1}}
 		}
-		q := &routing.Queue{Exclusive: c.exclusive, Arguments: c.arguments}
-		if image.Routing = image.Routing.Apply(routing.Change{Entry: q}); c.consumer != (routing.Holder{}) {
-			image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Consumer{ID: c.consumer}})
-		}
+		image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Queue{Exclusive: c.holder}})
+		image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Consumer{ID: c.holder}})
 		w := sweeper{
-			own:     own.Process,
-			holds:   func(h routing.Holder) bool { return h == own },
-			alive:   func(node raft.NodeID) bool { return node != 3 && node != 0 },
-			refuses: func(node raft.NodeID) bool { return node == 0 },
+			own:   own.Process,
+			holds: func(h routing.Holder) bool { return h == own },
+			alive: func(node raft.NodeID) bool { return node == 2 },
+			ended: func(watched map[routing.Process]bool) map[routing.Process]bool {
+				delete(watched, renews.Process)
+				return watched
+			},
 		}
-		var got time.Duration
-		for got < never && len(w.due(image, !c.follower, time.Unix(0, int64(got)))) == 0 {
-			got += sweepInterval
-		}
-		if got != c.want {
-			t.Errorf("%s: swept after %v, want %v", name, got, c.want)
+		if ops := w.due(image, !c.follower); c.swept && (len(ops) != 2 || ops[1].Verb != routing.Lose) ||
+			!c.swept && len(ops) > 0 {
+			t.Errorf("%s: got %v", name, ops)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 )
@@ -17,12 +16,7 @@ const (
 	followRest  = 20
 	// contactInterval is how often the node checks its contact with the cluster.
 	contactInterval = 500 * time.Millisecond
-	// awayMemory is how long after an absence the node may still learn that it was swept.
-	awayMemory = 10 * time.Second
 )
-
-var errTakenForDead = amqp.Errorf(amqp.ConnectionForced,
-	"this node was cut off, and the cluster has ended its consumers and exclusive queues")
 
 // Run does the work in the background until ctx ends. It rests until the cluster has a topology.
 func (s *Server) Run(ctx context.Context) {
@@ -31,17 +25,16 @@ func (s *Server) Run(ctx context.Context) {
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	p := presence{checked: time.Now()}
-	running.Go(func() { timers.Every(ctx, contactInterval, func() { s.checkContact(ctx, &p) }) })
+	running.Go(func() { timers.Every(ctx, contactInterval, func() { s.checkContact(ctx) }) })
 	running.Go(func() {
-		sweeper := sweeper{alive: s.Alive, refuses: s.Refuses, own: s.Process, holds: s.holds, hasLeader: s.HasLeader}
+		sweeper := sweeper{alive: s.Alive, ended: s.Push.Ended, own: s.Process, holds: s.holds, hasLeader: s.HasLeader}
 		timers.Every(ctx, sweepInterval, func() { s.sweep(&sweeper) })
 	})
 	running.Go(func() { s.expireQueues(ctx) })
 	for ctx.Err() == nil {
 		_, changed := s.Machine.Watch()
 		begun := time.Now()
-		wasAway := p.wasAway(begun)
+		wasAway := s.mayBeSwept()
 		for _, c := range s.allConns() {
 			c.follow(wasAway)
 		}
@@ -90,34 +83,8 @@ func (c *conn) follow(wasAway bool) {
 
 // checkContact sends the clients of an isolated node to the other nodes. Its consumers would
 // otherwise wait in silence.
-func (s *Server) checkContact(ctx context.Context, p *presence) {
-	if !s.Contact.Isolated() {
-		p.note(time.Now())
-	} else if s.Contact.Confirm(ctx) != nil && ctx.Err() == nil {
+func (s *Server) checkContact(ctx context.Context) {
+	if s.Contact.Isolated() && s.Contact.Confirm(ctx) != nil && ctx.Err() == nil {
 		s.closeAll(errIsolated)
 	}
-}
-
-// presence knows whether the node was paused or cut off lately. Then a consumer that has left the
-// topology may have been swept. That closes its connection, because clients recover from that, but
-// not from a cancelled consumer.
-type presence struct {
-	mu                sync.Mutex // guards the fields below
-	checked, returned time.Time
-}
-
-// note notes that the node is in contact.
-func (p *presence) note(now time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if now.Sub(p.checked) > deadAfter/2 {
-		p.returned = now
-	}
-	p.checked = now
-}
-
-func (p *presence) wasAway(now time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return now.Sub(p.checked) > deadAfter/2 || now.Sub(p.returned) < awayMemory
 }

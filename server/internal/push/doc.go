@@ -18,7 +18,7 @@
 //     queue, and their delivery does not count.
 //   - Acknowledgements travel with the credit (accept.go). Requeues and rejects are ShareAcknowledge requests.
 //   - Each process renews one lease at each broker. When the lease ends, a leader releases the records
-//     of all its sessions.
+//     of all its sessions. A process delivers no parcel unless its lease has certainly lasted (validity.go).
 //
 // # Locks
 //

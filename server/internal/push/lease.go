@@ -10,14 +10,15 @@ import (
 	"strings"
 	"time"
 
+	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/share"
 )
 
 const (
-	// leaseTime is how long a lease lasts without a renewal.
-	leaseTime = 10 * time.Second
-	// deadLeaseTime replaces leaseTime if the process has a successor, or its host refuses connections.
+	// LeaseTime is how long a lease lasts without a renewal.
+	LeaseTime = 10 * time.Second
+	// deadLeaseTime replaces LeaseTime if the process has a successor, or its host refuses connections.
 	// It is not 0, because a firewall can refuse them too, and a third node then relays the renewals.
 	deadLeaseTime = time.Second
 	// lockTime is the lock of pushed records. The leader extends it while their session is attached. So
@@ -58,6 +59,7 @@ type lease struct {
 	// silence counts ticks in place of time, so that a pause of the leader ends no lease.
 	silence time.Duration
 	ended   bool // its records are being released
+	watched bool // see Service.Ended
 
 	// dropped are the sessions that must attach again, after the first known ones.
 	dropped []incarnation
@@ -103,7 +105,7 @@ func (s *Service) expireLeases() map[*lease]process {
 	defer s.mu.Unlock()
 	for p, l := range s.leases {
 		l.silence += tickInterval
-		if !l.ended && (l.silence > leaseTime || l.silence > deadLeaseTime && s.seemsDead(p)) {
+		if !l.ended && (l.silence > LeaseTime || l.silence > deadLeaseTime && s.seemsDead(p)) {
 			l.ended, ended[l] = true, p
 		}
 	}
@@ -119,11 +121,50 @@ func (s *Service) endLeases(ended map[*lease]process) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for l, p := range ended {
-		if s.leases[p] == l {
+		if s.leases[p] == l && !l.watched {
 			delete(s.leases, p)
 		}
 	}
 }
+
+// Ended returns those of some processes whose leases have ended here. It reports an end until a call leaves the
+// process out. A process that the last call has left out gets time to renew its lease, because it may just have
+// begun to need one.
+func (s *Service) Ended(watched map[routing.Process]bool) (ended map[routing.Process]bool) {
+	ended, current := map[routing.Process]bool{}, map[*lease]bool{}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for named := range watched {
+		p := processOf(raft.NodeID(named.Node), named.Incarnation)
+		l := s.leases[p]
+		if l == nil {
+			l = s.beginLease(p)
+		}
+		if !l.watched {
+			l.watched, l.silence = true, min(l.silence, LeaseTime/2)
+		}
+		ended[named], current[l] = l.ended || s.succeeds(p), true
+	}
+	for p, l := range s.leases {
+		if l.watched && !current[l] {
+			if l.watched = false; l.ended {
+				delete(s.leases, p)
+			}
+		}
+	}
+	return ended
+}
+
+// Lives says whether the present process of a node has a lease here.
+func (s *Service) Lives(node raft.NodeID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.leases[processOf(node, s.Image().Brokers[node].Incarnation)]
+	return l != nil && !l.ended
+}
+
+// succeeds says whether another process ran on this node before.
+func (s *Service) succeeds(p process) bool { return p.node == s.process.node && p != s.process }
 
 func (s *Service) releaseEnded() {
 	for _, engine := range s.Engines() {
@@ -147,7 +188,7 @@ func (s *Service) leaseOf(member string, since time.Time) (ended, doubtful bool)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.leases[p]
-	if p.node == s.process.node && p != s.process { // this process is its successor
+	if s.succeeds(p) {
 		return true, false
 	}
 	if l == nil { // an earlier leader has pushed the records, so the process gets time to find this one

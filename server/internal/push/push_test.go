@@ -110,7 +110,7 @@ func (w *world) longHold() {
 // Node 3 leads nothing, and may take the partition over at any moment.
 func (w *world) leaseAtTheNextLeader() {
 	c := w.consume(2, 1, Profile{})
-	for range 3 * leaseTime / tickInterval {
+	for range 3 * LeaseTime / tickInterval {
 		if w.nodes[3].hasEnded(group, c.session.member) {
 			w.Fatal("the lease has ended")
 		}
@@ -133,7 +133,7 @@ func (w *world) holdAndCutOff() *client {
 
 func (w *world) hungNode() {
 	holder, other := w.holdAndCutOff(), w.consume(3, 1, Profile{})
-	time.Sleep(leaseTime - time.Second)
+	time.Sleep(LeaseTime - time.Second)
 	other.want()
 	time.Sleep(2 * time.Second)
 	other.want("0/2")
@@ -159,7 +159,7 @@ func (w *world) successorOfHungNode() {
 	w.produce(1)
 	time.Sleep(moment)
 	successor := w.consume(3, 5, Profile{Successor: true})
-	time.Sleep(leaseTime + time.Second)
+	time.Sleep(LeaseTime + time.Second)
 	successor.want("0/2", "1/1")
 }
 
@@ -169,7 +169,7 @@ func (w *world) successorOfIdleConsumer() {
 	time.Sleep(moment)
 	successor := w.consume(3, 5, Profile{Successor: true})
 	w.produce(3)
-	time.Sleep(leaseTime + time.Second)
+	time.Sleep(LeaseTime + time.Second)
 	successor.want("0/2", "1/2", "2/2")
 }
 
@@ -243,7 +243,7 @@ func (w *world) closing() {
 	other.Lock()
 	other.session.Close()
 	other.Unlock()
-	time.Sleep(2 * leaseTime)
+	time.Sleep(2 * LeaseTime)
 	for id, n := range w.nodes {
 		if n.inUse() || len(n.allPushers()) > 0 {
 			w.Errorf("node %d still has a session, a lease or a pusher", id)

@@ -32,6 +32,10 @@ func (s *Service) serveParcel(_ context.Context, _ raft.NodeID, p parcel) (recei
 	if p.epoch != session.epoch || session.ended {
 		return receipt{stale: true}, nil
 	}
+	if !s.Lasted(session.epochAt, session.epochFrom) { // some leader may have given the records to others
+		session.detach()
+		return receipt{stale: true}, nil
+	}
 	session.deliver(messages, p.asked, &answer)
 	answer.grant = session.grant(session.demand())
 	return answer, nil

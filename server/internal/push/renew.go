@@ -2,6 +2,7 @@ package push
 
 import (
 	"slices"
+	"time"
 
 	"balsa/raft"
 	"balsa/server/peer"
@@ -9,6 +10,7 @@ import (
 
 // leaderLink is this process's lease at another node, or at its own. Service.mu guards it.
 type leaderLink struct {
+	validity
 	renewal          renewal
 	renewing, failed bool
 	sessions         map[uint64]int // that are attached there, by their leases
@@ -33,18 +35,20 @@ func (s *Session) moveTo(to *place) {
 // linkTo returns the link to a node, and makes it if there is none. The caller holds s.mu.
 func (s *Service) linkTo(node raft.NodeID) *leaderLink {
 	if s.leaders[node] == nil {
-		s.leaders[node] = &leaderLink{renewal: renewal{process: s.process}, sessions: map[uint64]int{}}
+		s.leaders[node] = &leaderLink{
+			validity: validity{sent: time.Now()}, renewal: renewal{process: s.process}, sessions: map[uint64]int{},
+		}
 	}
 	return s.leaders[node]
 }
 
-// renewAll renews the lease at all brokers while there are sessions. Otherwise it could run out at a
-// broker that has just taken a partition over. A node that answers names the sessions whose partitions
+// renewAll renews the lease at all brokers while it is needed. Otherwise it could run out at a broker
+// that has just become a leader or the controller. A node that answers names the sessions whose partitions
 // it no longer leads. Only those of a silent node look for their leaders.
 func (s *Service) renewAll() {
 	var silent []raft.NodeID
 	s.mu.Lock()
-	if len(s.sessions) == 0 {
+	if len(s.sessions)+s.keepers == 0 {
 		s.mu.Unlock()
 		return
 	}
@@ -67,12 +71,14 @@ func (s *Service) renewAll() {
 }
 
 func (s *Service) renewAt(node raft.NodeID, link *leaderLink, r renewal) {
+	sent := time.Now()
 	answer, err := peer.Call(s.life, s.Peers, node, leaseService, r)
 	s.mu.Lock()
 	if link.renewing, link.failed = false, err != nil; err != nil { // the next renewal tells of the lease
 		s.mu.Unlock()
 		return
 	}
+	link.note(sent, time.Now(), answer.lease == r.lease)
 	link.renewal.lease, link.renewal.notices = answer.lease, answer.notices
 	lapsed := len(link.sessions) > min(link.sessions[answer.lease], 1) // some session has another lease
 	s.mu.Unlock()

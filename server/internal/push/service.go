@@ -60,6 +60,7 @@ type Service struct {
 	pushers  map[target]*pusher
 	leases   map[process]*lease
 
+	keepers     int        // see Keep
 	unconfirmed []*Session // see confirmAcks
 }
 
@@ -116,7 +117,7 @@ func (s *Service) Run(ctx context.Context) {
 func (s *Service) inUse() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.sessions)+len(s.leases) > 0
+	return len(s.sessions)+len(s.leases)+s.keepers > 0
 }
 
 // notify sends a value to a channel of capacity 1, unless it holds one.

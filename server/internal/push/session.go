@@ -76,6 +76,8 @@ type Session struct {
 
 	// Guarded by Mutex:
 	epoch     uint64
+	epochAt   raft.NodeID   // the leader that the epoch has begun at
+	epochFrom time.Time     // when its attachment left, which renews the lease
 	detached  bool          // it must attach again
 	attached  chan struct{} // closed when it has; nil: nobody waits for that
 	running   bool          // a goroutine calls the leader
@@ -104,9 +106,9 @@ func (s *Service) Open(c SessionConfig) *Session {
 		SessionConfig: c, service: s, member: s.process.member(s.numbers.Add(1)), kicked: make(chan struct{}, 1),
 	}
 	s.mu.Lock()
+	s.needLease()
 	s.sessions[session.member] = session
 	s.mu.Unlock()
-	notify(s.needed)
 	session.detach()
 	return session
 }

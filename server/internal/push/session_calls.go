@@ -129,7 +129,7 @@ func (s *Session) attach() bool {
 		s.Consumer.Failed(s, kerr.LeaderNotAvailable)
 		return false
 	}
-	s.epoch++
+	s.epoch, s.epochAt, s.epochFrom = s.epoch+1, leader.Leader, time.Now()
 	s.detached, s.taken, s.granted, s.asking = false, 0, grant{}, false
 	s.acks.total, s.acks.due = 0, false
 	u, _ := s.nextUpdate()

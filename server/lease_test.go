@@ -1,0 +1,70 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
+	"balsa/server/internal/push"
+	"balsa/test/harness/amqpclient"
+)
+
+func TestLeaseDecidesAboutASilentNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		c, other := d.connect(d.nodes[2]), d.connect(d.nodes[0])
+		for _, name := range []string{"durable", "transient"} {
+			c.Do(&amqp.QueueDeclare{Queue: name, Durable: name == "durable", AutoDelete: true})
+			d.must(c.Publish(amqpclient.Message{Key: name, Body: "job"}))
+			c.Do(&amqp.BasicConsume{Queue: name})
+		}
+		d.connect(d.nodes[2]).Do(&amqp.QueueDeclare{Queue: "exclusive", Exclusive: true})
+		want := func(after time.Duration, want string) {
+			t.Helper()
+			time.Sleep(after)
+			got, topology := "", d.nodes[0].Image().Routing
+			for _, name := range []string{"durable", "transient", "exclusive"} {
+				if topology.Queue(name) != nil {
+					got += fmt.Sprintf("%s:%v ", name, topology.InUse(name))
+				}
+			}
+			if got != want {
+				t.Errorf("queues and their use: %q, want %q", got, want)
+			}
+		}
+		const all = "durable:true transient:true exclusive:false "
+		want(time.Minute, all)
+		d.silent.Store(3)
+		want(push.LeaseTime-time.Second, all)
+		want(push.LeaseTime, "durable:false ")
+		d.silent.Store(0)
+		want(push.LeaseTime, "durable:false ")
+		_, err := c.Reply()
+		wantReplyCode(t, err, amqp.ConnectionForced)
+		other.Do(&amqp.BasicConsume{Queue: "durable", Consumer: "c"})
+		d.wantDelivery(other, "job")
+		other.Do(&amqp.BasicCancel{Consumer: "c"})
+		want(time.Second, "")
+	})
+}
+
+// The node closes its connections, and is back before its lease ends. So it removes its consumers itself.
+func TestIsolationDeletesNoDurableQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		c := d.connect(d.nodes[2])
+		c.Do(&amqp.QueueDeclare{Queue: "jobs", Durable: true, AutoDelete: true}, &amqp.BasicConsume{Queue: "jobs"})
+		d.silent.Store(3)
+		_, err := c.Reply()
+		wantReplyCode(t, err, amqp.ConnectionForced)
+		d.silent.Store(0)
+		time.Sleep(time.Minute)
+		topic := routing.Name{VHost: "/", Name: "jobs"}.Topic()
+		if topology := d.nodes[0].Image().Routing; topology.Queue(topic) == nil || topology.InUse(topic) {
+			t.Error("the queue is gone, or its consumer is not")
+		}
+	})
+}
