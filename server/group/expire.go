@@ -12,6 +12,7 @@ const maxRecordsPerWrite = 1000
 // checkRetention deletes expired offsets, and empty groups without offsets.
 func (l *Leader) checkRetention(now time.Time) {
 	l.timers.Schedule(&l.retention, now.Add(l.env.Config.OffsetsRetentionCheckInterval))
+	l.deleteLeftGroups(now)
 	l.DeleteOrphans(now)
 	if !l.env.ClockAgreed.Holds(now) {
 		return

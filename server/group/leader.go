@@ -146,6 +146,7 @@ func NewLeader(env Environment, state *State, now time.Time) *Leader {
 			}
 		}
 	}
+	l.deleteLeftGroups(now)
 	l.retention.Fire = l.checkRetention
 	l.timers.Schedule(&l.retention, now.Add(env.Config.OffsetsRetentionCheckInterval))
 	return l

@@ -2,9 +2,12 @@ package group
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/rules/routing"
 )
 
 // shareDeletion is a request that waits until share partitions are deleted.
@@ -134,6 +137,26 @@ func (l *Leader) deleteShareGroup(id string, done func(err *kerr.Error)) {
 func (l *Leader) DeleteQueueGroup(queue string) {
 	if _, _, exists := l.env.Topics().ByName(queue); !exists && !l.metadataLags() {
 		l.deleteShareGroup(queue, func(*kerr.Error) {})
+	}
+}
+
+// deleteLeftGroups makes up for calls of DeleteQueueGroup that have found no leader of the shard. The names of
+// deleted topics are not stored. So it deletes each share group without members that has read only deleted
+// topics, or that belongs to a server-named AMQP queue.
+func (l *Leader) deleteLeftGroups(now time.Time) {
+	var left []string
+	for id, g := range sorted(l.shares) {
+		remains := func(topic topicID) bool { return !l.isDeleted(topic) || !l.knowsDeleted(topic) }
+		if len(g.members) == 0 && !slices.ContainsFunc(g.topics(), remains) &&
+			(g.hasPartitions() || strings.Contains(id, routing.GeneratedPrefix)) {
+			left = append(left, id)
+		}
+	}
+	if len(left) > 0 {
+		l.DeleteOrphans(now)
+	}
+	for _, id := range left {
+		l.DeleteQueueGroup(id)
 	}
 }
 

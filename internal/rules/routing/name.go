@@ -19,6 +19,9 @@ const DefaultVHost = "/"
 // ReservedPrefix begins the names that only the broker gives.
 const ReservedPrefix = "amq."
 
+// GeneratedPrefix begins the name of a queue that was declared without one.
+const GeneratedPrefix = ReservedPrefix + "gen-"
+
 // Name is the name of a queue or an exchange. Both strings may have any bytes.
 type Name struct {
 	VHost, Name string

@@ -68,7 +68,7 @@ func (ch *channel) declareQueue(m *amqp.QueueDeclare) *amqp.Error {
 	case strings.HasPrefix(name.Name, routing.ReservedPrefix):
 		return amqp.Errorf(amqp.AccessRefused, "queue name '%s' contains reserved prefix 'amq.*'", name.Name)
 	case name.Name == "":
-		name.Name = uniqueName("amq.gen-")
+		name.Name = uniqueName(routing.GeneratedPrefix)
 	}
 	waiting, err := ch.ensureQueue(name, m)
 	if err != nil && err.Code == amqp.NotFound && !m.Passive { // it has just expired, or lost its last consumer
