@@ -21,6 +21,9 @@ const (
 	maxCensusSteps = 256
 	// maxReviews bounds the blocks of one step.
 	maxReviews = 256
+	// maxSparedMs is how long a record outlives its time to live if an idle consumer is about to get it. A busy
+	// leader must not turn that into an expiry.
+	maxSparedMs = 2000
 	// maxEnforceWait is how long a count waits for the commit of such decisions.
 	maxEnforceWait = time.Second
 )
@@ -78,11 +81,21 @@ func (e *Engine) review(s *sharePartition, now int64) (more bool) {
 	slices.SortFunc(due, func(a, b *block) int { return cmp.Compare(a.First, b.First) })
 	var expired []share.Range
 	next := make([]int64, len(due))
+	first, end := s.promised()
 	for i, b := range due {
 		for r := range b.stretches {
-			if r.deadline > now {
+			switch spared := max(r.First, first) < min(r.Last+1, end) && now < r.deadline+maxSparedMs; {
+			case r.deadline == 0:
+			case r.deadline > now:
 				next[i] = earliest(next[i], r.deadline)
-			} else if r.deadline != 0 {
+			case spared:
+				next[i] = earliest(next[i], now+graceMs)
+				for _, part := range []share.Range{{First: r.First, Last: first - 1}, {First: end, Last: r.Last}} {
+					if part.First <= part.Last {
+						expired = appendRanges(expired, []share.Range{part}, math.MaxInt)
+					}
+				}
+			default:
 				expired = appendRanges(expired, []share.Range{r.Range}, math.MaxInt)
 			}
 		}

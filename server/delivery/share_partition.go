@@ -10,6 +10,7 @@ import (
 	"balsa/internal/rules/bounds"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
+	"balsa/log"
 	"balsa/server/filter"
 	"balsa/server/internal/lanes"
 	"balsa/server/share"
@@ -51,10 +52,11 @@ type sharePartition struct {
 	// awaitsCensus says that a fetch has got nothing because the census was behind. Only then does its
 	// progress wake a fetch: one that woke itself would spin while proposals are refused.
 	awaitsCensus bool
-	idleUntil    int64 // until then a member counts as idle, in ms since 1970: see queueing.Grace
-	credit       int64 // of the standing fetch
-	knowsTTLs    bool  // Engine.ttls covers the records for which ttlsAhead was set
-	searched     bool  // a count has looked for records with a time to live
+	idleUntil    int64      // until then a member counts as idle, in ms since 1970: see queueing.Grace
+	credit       int64      // of the standing fetch
+	creditFrom   log.Offset // the records from here on have arrived while it had credit
+	knowsTTLs    bool       // Engine.ttls covers the records for which ttlsAhead was set
+	searched     bool       // a count has looked for records with a time to live
 
 	memory  *bounds.Account // of index; nil before the first countIndex
 	counted int             // the amount of memory

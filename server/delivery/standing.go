@@ -3,6 +3,7 @@ package delivery
 import (
 	"time"
 
+	"balsa/log"
 	"balsa/raft"
 )
 
@@ -42,13 +43,13 @@ func (e *Engine) Stand(f *WaitingFetch, group string, d Demand) (Supply, error) 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if s := e.partitions[group]; s != nil {
-		s.credit = d.Credit // first, because update gives up the records beyond it
+		e.setCredit(s, d.Credit) // first, because update gives up the records beyond it
 	}
 	s, err := e.update(group)
 	if err != nil {
 		return Supply{}, err
 	}
-	s.credit = d.Credit
+	e.setCredit(s, d.Credit)
 	now := e.Now()
 	e.waiting.stand(f, group, s.config.ReadCommitted, d, now)
 	supply := Supply{Term: e.term, StateEpoch: s.epoch}
@@ -59,6 +60,20 @@ func (e *Engine) Stand(f *WaitingFetch, group string, d Demand) (Supply, error) 
 		e.waiting.onLeft(group)
 	}
 	return supply, nil
+}
+
+// setCredit notes the credit of the standing fetch. The caller holds e.mu.
+func (e *Engine) setCredit(s *sharePartition, credit int64) {
+	if s.credit == 0 {
+		s.creditFrom = e.Log.ReadableEnd(false)
+	}
+	s.credit = credit
+}
+
+// promised returns the offsets from first up to end that have arrived for the standing fetch's credit, and
+// that it has not acquired yet. The caller holds Engine.mu.
+func (s *sharePartition) promised() (first, end log.Offset) {
+	return max(s.creditFrom, s.leader.End()), s.leader.End() + log.Offset(s.usableCredit())
 }
 
 // Leave ends Stand.

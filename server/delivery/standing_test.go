@@ -2,8 +2,10 @@ package delivery
 
 import (
 	"testing"
+	"time"
 
 	"balsa/log"
+	"balsa/log/batch"
 	"balsa/server/share"
 )
 
@@ -44,4 +46,28 @@ func TestReconcile(t *testing.T) {
 		t.Errorf("lost %v, want the offsets 3 and 5", lost)
 	}
 	f.want("available", f.acquire("next", 9), "1/2", "2/1", "5/2")
+}
+
+func TestRecordsForAnIdleConsumerOutliveASlowLeader(t *testing.T) {
+	rules := noRules()
+	rules.TTL = 0
+	f, fetch := newRuledFixture(t, rules), NewStandingFetch(sleeper{})
+	send := func(n int) {
+		b, err := batch.BuildRecords(make([]batch.Record, n), batch.BuildOptions{})
+		f.must(err)
+		_, err = f.engine.Admit(b, f.log.plog.NextOffset(), rules, 1)
+		f.must(err)
+		f.write(nil, make([]batch.Record, n)...)
+		f.engine.Enforce(0)
+	}
+	_, err := f.engine.Stand(fetch, group, Demand{Credit: 2})
+	f.must(err)
+	send(3)
+	f.advance(time.Second)
+	f.want("within the credit", f.acquire("m", 9), "0/1", "1/1")
+	_, err = f.engine.Stand(fetch, group, Demand{Credit: 2})
+	f.must(err)
+	send(1)
+	f.advance(time.Minute)
+	f.want("for a consumer that takes nothing", f.acquire("m", 9))
 }
