@@ -177,3 +177,29 @@ func TestSettlementsAndPublishesWaitForEachOtherThroughFailovers(t *testing.T) {
 		d.silent.Store(0)
 	})
 }
+
+func TestSingleActiveConsumerWithAHigherPriorityTakesOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		low, high, publisher := d.connect(d.nodes[0]), d.connect(d.nodes[1]), d.connect(d.nodes[2])
+		arguments := amqp.Table{}.With("x-queue-type", "quorum").With("x-single-active-consumer", true)
+		low.Do(&amqp.QueueDeclare{Queue: "jobs", Durable: true, Arguments: arguments}, &amqp.BasicConsume{Queue: "jobs"})
+		send := func(body string) {
+			d.must(publisher.Publish(amqpclient.Message{Key: "jobs", Body: body}))
+			time.Sleep(time.Second)
+		}
+		send("first")
+		d.wantDelivery(low, "first")
+		high.Do(&amqp.BasicConsume{Queue: "jobs", Consumer: "c", Arguments: amqp.Table{}.With("x-priority", int32(5))})
+		send("second")
+		if n := d.inFlight("jobs"); n != 1 {
+			t.Errorf("%d messages are in flight before the first consumer has finished", n)
+		}
+		low.Send(1, &amqp.BasicAck{Tag: 1})
+		d.wantDelivery(high, "second")
+		high.Send(1, &amqp.BasicAck{Tag: 1})
+		high.Do(&amqp.BasicCancel{Consumer: "c"})
+		send("third")
+		d.wantDelivery(low, "third")
+	})
+}

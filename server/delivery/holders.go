@@ -112,6 +112,18 @@ func (e *Engine) Extend(group string, members []string, lock time.Duration) {
 	}
 }
 
+// Holds says whether a member holds some record, by the leader's decisions so far.
+func (e *Engine) Holds(group, member string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if s := e.partitions[group]; s != nil && s.leader != nil {
+		for range s.leader.HeldBy(member) {
+			return true
+		}
+	}
+	return false
+}
+
 // ReleaseHolders releases the records of each member for which ended returns true, in all groups. ended
 // must not call the Engine. ReleaseHolders does not wait, and does nothing unless this replica leads.
 func (e *Engine) ReleaseHolders(ended func(group, member string) bool) {

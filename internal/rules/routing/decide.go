@@ -426,7 +426,7 @@ func (p *planner) consumer(c *Consumer) *amqp.Error {
 	if c.Exclusive && q.SingleActive() {
 		return inUse
 	}
-	var rank uint64
+	var arrival uint64
 	for other := range p.ConsumersOf(topic) {
 		if c.Exclusive || other.Exclusive {
 			return inUse
@@ -434,8 +434,8 @@ func (p *planner) consumer(c *Consumer) *amqp.Error {
 		if !q.SingleActive() {
 			break // an exclusive consumer would be the only one
 		}
-		rank = max(rank, other.Rank+1)
+		arrival = max(arrival, other.Rank&arrivalMask+1)
 	}
-	p.put(edited(c, func(c *Consumer) { c.Rank = rank }))
+	p.put(edited(c, func(c *Consumer) { c.Rank = c.rankAt(q, arrival) }))
 	return nil
 }

@@ -94,7 +94,7 @@ type Consumer struct {
 	Queue     Name
 	ID        Holder
 	Exclusive bool
-	Rank      uint64 // the consumer with the lowest rank is the single active one
+	Rank      uint64 // the consumer with the lowest rank is the single active one; see AskRank
 	Owner     Owner  // for whom it counts in the limits
 }
 

@@ -210,7 +210,7 @@ func (t Topology) Exchange(n Name) *Exchange {
 }
 
 // Active says whether a consumer gets messages. In a queue with x-single-active-consumer, only the
-// oldest one does.
+// one with the lowest rank does.
 func (t Topology) Active(c *Consumer) bool {
 	topic, stored := c.Queue.Topic(), at[*Consumer](t, c.key())
 	if stored != nil && t.Queue(topic).SingleActive() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/server/cluster"
 	"balsa/server/internal/push"
@@ -94,6 +95,14 @@ func (c *consumer) readArguments(arguments amqp.Table) (err *amqp.Error) {
 		return n
 	}
 	c.priority = number("x-priority")
+	image := c.channel.server.Machine.Image()
+	if q := image.Routing.Queue(c.queue.Topic()); q.SingleActive() {
+		// A leader of release 0.5 would let the new consumer begin while the earlier one holds messages.
+		if !q.Quorum() || image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel {
+			c.priority = 0
+		}
+		c.entry.Rank = routing.AskRank(c.priority)
+	}
 	c.timeout = time.Duration(min(max(number(routing.ArgConsumerTimeout), 0), math.MaxInt32)) * time.Millisecond
 	return err
 }

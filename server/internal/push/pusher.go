@@ -227,9 +227,12 @@ func (p *pusher) acquire(r *recipient, args delivery.AcquireArgs) *delivery.Deli
 // it is not. The caller holds p.mu.
 func (p *pusher) holdBackSuccessors(now time.Time) {
 	for _, r := range p.recipients {
-		if r.Successor && r.credit() > 0 && p.isAnothersTurn(r) {
-			r.pausedUntil = now.Add(tickInterval / 5)
+		if r.Successor && r.credit() > 0 && (p.isAnothersTurn(r) || p.awaitsDisplaced(r)) {
+			r.pausedUntil, r.succeeded, r.activeSince = now.Add(tickInterval/5), false, time.Time{}
 			continue
+		}
+		if r.succeeded && r.credit() == 0 && p.isAnothersTurn(r) { // it was displaced, and may succeed again
+			r.succeeded, r.activeSince = false, time.Time{}
 		}
 		if !r.Successor || r.succeeded || r.credit() == 0 && r.ask == 0 {
 			continue
@@ -253,6 +256,14 @@ func (p *pusher) holdBackSuccessors(now time.Time) {
 			r.pausedUntil = now.Add(tickInterval / 5)
 		}
 	}
+}
+
+// awaitsDisplaced reports whether a recipient with another priority still holds records. A single active
+// consumer with a higher priority takes over only when the earlier one has finished. The caller holds p.mu.
+func (p *pusher) awaitsDisplaced(r *recipient) bool {
+	return slices.ContainsFunc(p.recipients, func(other *recipient) bool {
+		return other.Priority != r.Priority && (other.pending > 0 || p.engine.Holds(p.group, other.member))
+	})
 }
 
 // isAnothersTurn reports whether, by the leader's metadata, another process has the single active consumer.
