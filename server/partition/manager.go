@@ -296,10 +296,14 @@ func (m *Manager) sweep(r *localReplica, expiry int64, retention bool) error {
 	if r.partition == nil {
 		return r.plog.Tick(m.Now())
 	}
-	if err := r.partition.sweep(m.Now(), expiry); err != nil || !retention && !r.partition.retentionDue {
+	if err := r.partition.sweep(m.Now(), expiry); err != nil {
 		return err
 	}
-	return r.partition.retain(m.Now())
+	if retention || r.partition.retentionDue {
+		return r.partition.retain(m.Now())
+	}
+	r.partition.retainSize(m.Now())
+	return nil
 }
 
 // Close closes all replicas. Their data stays on disk.

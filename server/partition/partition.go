@@ -67,8 +67,9 @@ type Partition struct {
 	reclaimer     reclaimDecider
 
 	// Only the Manager's goroutine uses these.
-	seen         log.Index // the end of the log at the last sweep
-	retentionDue bool      // the last check had a stale config, so the next sweep repeats it
+	seen         log.Index  // the end of the log at the last sweep
+	retainedEnd  log.Offset // the high watermark at the last call of retainSize
+	retentionDue bool       // the last check had a stale config, so the next sweep repeats it
 
 	// mu is held from the check of a batch or marker to its proposal, so that they are proposed in
 	// the order in which they were checked. It guards the fields below.

@@ -102,6 +102,19 @@ func (p *Partition) retain(now time.Time) error {
 	return p.plog.RollAged(age / retentionParts)
 }
 
+// retainSize applies retention.bytes to a stream queue that has grown since the last sweep. RabbitMQ's
+// users expect that at once. Other topics wait for the next check, as in Kafka.
+func (p *Partition) retainSize(now time.Time) {
+	before := p.retainedEnd
+	p.retainedEnd = p.highWatermark()
+	if p.retainedEnd == before || !p.image().Routing.Queue(p.Topic).IsStream() {
+		return
+	}
+	if c, current := p.currentConfig(); current && c.CleanupDelete && !c.CleanupAck && c.RetentionBytes >= 0 {
+		p.proposeRetention(-1, c.RetentionBytes, now)
+	}
+}
+
 // proposeRetention proposes the log start offset that the limits ask for, if this replica leads. It
 // does not wait for the proposal: if it fails, the next check proposes again.
 func (p *Partition) proposeRetention(age time.Duration, bytes int64, now time.Time) {

@@ -1,9 +1,13 @@
 package partition
 
 import (
+	"math"
+	"strings"
 	"testing"
 	"time"
 
+	"balsa/internal/amqp"
+	"balsa/internal/rules/routing"
 	"balsa/server/cluster"
 )
 
@@ -31,6 +35,29 @@ func TestRetentionOfATrickle(t *testing.T) {
 	start, _, _ := f.partition().Offsets()
 	if oldest := time.Duration(20-start) * each; oldest < time.Hour || oldest > 75*time.Minute {
 		t.Errorf("the oldest record is %v old", oldest)
+	}
+}
+
+func TestSizeOfAStreamQueueIsLimitedBetweenTwoChecks(t *testing.T) {
+	f := newFixture(t, map[string]string{"retention.bytes": "4096", "internal.segment.bytes": "1024"})
+	f.image.Routing = f.image.Routing.Apply(routing.Change{Entry: &routing.Queue{
+		Name:      routing.Name{VHost: routing.DefaultVHost, Name: f.partition().Topic},
+		Arguments: amqp.Table{}.With(routing.ArgQueueType, "stream"),
+	}})
+	produce := func() {
+		if _, err := f.produce(records(t, -1, -1, -1, strings.Repeat("x", 500))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 40 {
+		produce()
+	}
+	if err := f.manager.sweep(f.manager.lookup(f.partition().ID), math.MaxInt64, false); err != nil {
+		t.Fatal(err)
+	}
+	produce() // follows the proposed log start
+	if start, _, _ := f.partition().Offsets(); start < 30 {
+		t.Errorf("the log starts at %d", start)
 	}
 }
 
