@@ -35,7 +35,7 @@ func TestIfNotExistsAppliesOrNamesEachFlag(t *testing.T) {
 		"changed dead-letters from jobs.dead to none", "changed rate from 60/1m to 1/1s", "from 5 to 9", "!warning")
 	k.says("", off, "already exists", "!changed")
 	k.says("", create+"-g audit", "added group audit")
-	k.says("", create+"-o json -p 5", `"setting": "partitions"`, `"setting": "dead-letters"`, "warning")
+	k.says("", create+"-o json -p 5", `"setting": "partitions"`, `!"setting": "dead-letters"`, "warning")
 
 	const topic = "topic create log --if-not-exists -p 2 -c retention.ms=1d"
 	k.says("", topic, "created topic", "!warning")
@@ -45,6 +45,19 @@ func TestIfNotExistsAppliesOrNamesEachFlag(t *testing.T) {
 
 	k.says("", `queue subscribe jobs --to log --from-start --filter {"a":["b"]}`, "subscribes", "!warning", "!changed")
 	k.says("", "queue subscribe jobs --to log --from-start", `changed filter from {"a":["b"]} to {}`, "--from-start does not")
+}
+
+func TestIfNotExistsChangesOnlyWhatIsNamed(t *testing.T) {
+	t.Parallel()
+	k := newBalsa(t)
+	k.must("", "queue", "create", "jobs", "--no-dead-letters")
+	k.says("", "queue create jobs --if-not-exists --visibility 1m", "changed visibility", "!dead-letters", "!jobs.dead")
+	k.says("", "queue list", "!jobs.dead")
+	k.says("", "queue create jobs --if-not-exists --dead-letters", "changed dead-letters from none to jobs.dead")
+
+	k.must("", "queue", "create", "orders", "-g", "billing", "-g", "shipping")
+	k.says("", "queue create orders --if-not-exists", "for billing, shipping", "!added", "!changed")
+	k.says("", "queue create mail.fifo", "orders each key and drops repeated ids")
 }
 
 func TestGroupThatIsAddedDuringAPauseIsNamed(t *testing.T) {

@@ -69,22 +69,48 @@ func (q *Queues) prepare(ctx context.Context, spec Spec) (*creation, error) {
 	return c, c.validate(ctx)
 }
 
-// newCreation sets the missing fields of a spec.
+// newCreation sets the missing fields of a spec. The defaults are for new groups: those of an existing
+// queue get only what the spec names.
 func (q *Queues) newCreation(ctx context.Context, spec Spec) (*creation, error) {
+	c := &creation{Queues: q, spec: spec, setUp: map[string]bool{}, named: spec.DeadLetters != ""}
 	if len(spec.Groups) == 0 {
-		spec.Groups = []string{spec.Name}
+		c.spec.Groups = []string{spec.Name}
 	}
-	c := &creation{Queues: q, spec: spec, setUp: map[string]bool{}}
-	if spec.IfNotExists && q.Exists(ctx, spec.Name) == nil {
-		for _, group := range spec.Groups {
-			have, err := q.groupValues(ctx, group)
-			if unlessDenied(err) != nil {
-				return nil, err
-			}
-			c.setUp[group] = have.isSetUp()
+	if !spec.IfNotExists || q.Exists(ctx, spec.Name) != nil {
+		return c, c.chooseDeadLetters(ctx)
+	}
+	if err := c.findSetUp(ctx); err != nil {
+		return nil, err
+	}
+	if len(spec.Groups) == 0 && !c.setUp[spec.Name] && !spec.OnlyFinish { // it may be a fan-out queue
+		all, err := q.shareGroups(ctx)
+		if unlessDenied(err) != nil {
+			return nil, err
+		}
+		if groups := all.of(spec.Name); len(groups) > 0 && !slices.Contains(groups, spec.Name) {
+			c.spec.Groups = groups
+		}
+		if err := c.findSetUp(ctx); err != nil {
+			return nil, err
 		}
 	}
 	return c, c.chooseDeadLetters(ctx)
+}
+
+func (c *creation) findSetUp(ctx context.Context) error {
+	for _, group := range c.spec.Groups {
+		have, err := c.groupValues(ctx, group)
+		if unlessDenied(err) != nil {
+			return err
+		}
+		c.setUp[group] = have.isSetUp()
+	}
+	return nil
+}
+
+// takesDeadLetters says whether a group gets the dead-letter topic of the spec.
+func (c *creation) takesDeadLetters(group string) bool {
+	return c.routed[group] == "" && (c.named || !c.setUp[group])
 }
 
 // chooseDeadLetters sets the dead-letter topic of a queue; it stays empty if the queue has none.
@@ -103,12 +129,13 @@ func (c *creation) chooseDeadLetters(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	switch found := distinct(topics, spec.Groups); len(found) {
-	case 0:
-		spec.DeadLetters = spec.Name + DeadLetterSuffix
-	case 1:
+	switch found := distinct(topics, spec.Groups); {
+	case len(found) == 1:
 		spec.DeadLetters, c.routed = found[0], topics
 		return c.inherit(ctx)
+	case !slices.ContainsFunc(spec.Groups, c.takesDeadLetters):
+	case len(found) == 0:
+		spec.DeadLetters = spec.Name + DeadLetterSuffix
 	default:
 		return &AmbiguousError{found}
 	}
@@ -119,7 +146,7 @@ func (c *creation) chooseDeadLetters(ctx context.Context) error {
 // somebody else, no further group gets it, and Create leaves it alone.
 func (c *creation) inherit(ctx context.Context) error {
 	foreign, err := c.foreignDeadLetters(ctx, c.spec.Groups)
-	if c.foreign = len(foreign) > 0; c.foreign && slices.ContainsFunc(c.spec.Groups, func(group string) bool { return c.routed[group] == "" }) {
+	if c.foreign = len(foreign) > 0; c.foreign && slices.ContainsFunc(c.spec.Groups, c.takesDeadLetters) {
 		return &ForeignLettersError{c.spec.DeadLetters}
 	}
 	return err
@@ -143,6 +170,7 @@ type creation struct {
 	// routed has the groups that name the dead-letter topic already, if the caller has named none.
 	// Another user may have chosen it, and must stay its owner.
 	routed  map[string]string
+	named   bool // the caller has named the dead-letter topic
 	foreign bool // that topic may belong to somebody else
 }
 
@@ -176,7 +204,7 @@ func (c *creation) groupConfigs(group string) map[string]string {
 	if c.spec.Rate != "" {
 		configs[keylimit.ConfigRate] = c.spec.Rate
 	}
-	if c.spec.DeadLetters != "" && c.routed[group] == "" {
+	if c.spec.DeadLetters != "" && c.takesDeadLetters(group) {
 		configs[ConfigDeadLetters] = c.spec.DeadLetters
 	}
 	if c.spec.Filter != "" {
@@ -239,11 +267,13 @@ func (c *creation) setUpGroups(ctx context.Context, validateOnly bool) error {
 	var all []alteration
 	for _, group := range slices.Compact(slices.Sorted(slices.Values(c.spec.Groups))) {
 		a := ofGroup(group, c.groupConfigs(group))
-		a.configs[ConfigOffsetReset] = fromStart
+		if !c.setUp[group] {
+			a.configs[ConfigOffsetReset] = fromStart
+		}
 		if c.spec.OnlyFinish {
 			a.expected = map[string]string{ConfigOffsetReset: ""}
 		}
-		if !c.spec.OnlyFinish || !c.setUp[group] {
+		if len(a.configs) > 0 && (!c.spec.OnlyFinish || !c.setUp[group]) {
 			all = append(all, a)
 		}
 	}

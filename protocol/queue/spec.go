@@ -41,8 +41,8 @@ type Spec struct {
 	NoDeadLetters bool // messages that are given up are deleted
 	// Configs are further configs of the queue's topic.
 	Configs map[string]string
-	// IfNotExists makes it a success that the queue exists. Missing groups are created, and the
-	// groups' configs are set. The topic stays as it is: see Differences.
+	// IfNotExists makes it a success that the queue exists. Missing groups are created. The others
+	// get only the settings that the spec names. The topic stays as it is: see Differences.
 	IfNotExists bool
 	// GroupConfigs are further configs of each group. An empty value returns one to its default.
 	GroupConfigs map[string]string

@@ -16,6 +16,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -41,7 +42,7 @@ type CreateCmd struct {
 	waitingRules
 	keyLimits
 	messageFilter
-	IfNotExists bool `help:"Succeed if the queue exists already. Missing groups are created, and the groups' configs are set. Other flags that differ from the queue get a warning."`
+	IfNotExists bool `help:"Succeed if the queue exists already. Named groups and settings of groups are applied. Other flags that differ get a warning."`
 }
 
 // Help is shown below the flags.
@@ -234,6 +235,10 @@ func (c *CreateCmd) print(std *cli.Streams, created queue.Created) {
 	fmt.Fprintln(std.Out, line)
 	if !created.Existed {
 		cli.WarnOfTwoReplicas(std, int(created.Replicas))
+	}
+	if queueing.IsFifo(created.Name) && !created.Existed {
+		fmt.Fprintf(std.Err, "its name ends with %s, so it orders each key and drops repeated ids\n",
+			queueing.FifoSuffix)
 	}
 	if ttl := c.TTL.Duration(); ttl > 0 && !created.Existed {
 		fmt.Fprintf(std.Err, "a message waits for %s at most\n", human.Words(ttl))
