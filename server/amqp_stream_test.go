@@ -138,6 +138,23 @@ func TestAMQPStreamIsPlainTopic(t *testing.T) {
 	}
 }
 
+func TestAMQPStreamRefusesDelays(t *testing.T) {
+	t.Parallel()
+	s, _ := launch(t, platform.OS(), configWithAMQP(t))
+	n := connectAMQP(t, s)
+	n.Do(&amqp.QueueDeclare{Queue: "log", Durable: true, Arguments: asStream},
+		&amqp.ExchangeDeclare{
+			Exchange: "later", Type: "x-delayed-message", Arguments: amqp.Table{}.With("x-delayed-type", "fanout"),
+		},
+		&amqp.ExchangeBind{Bind: amqpclient.Bind("later", "amq.fanout", "").Bind},
+		amqpclient.Bind("amq.fanout", "log", ""))
+	wantReplyCode(t, n.Publish(amqpclient.Message{Exchange: "later", Body: "now"}), 0)
+	delayed := amqpclient.Message{Exchange: "later", Headers: amqp.Table{}.With("x-delay", int32(6000))}
+	wantReplyCode(t, n.Publish(delayed), amqp.PreconditionFailed)
+	_, err := connectAMQP(t, s).Call(amqpclient.Bind("later", "log", ""))
+	wantReplyCode(t, err, amqp.PreconditionFailed)
+}
+
 func TestAMQPStreamFollowsItsLeader(t *testing.T) {
 	nodes, stopLast := launchNodes(t, configWithAMQP)
 	n, name := connectAMQP(t, nodes[0]), ""

@@ -391,6 +391,9 @@ func (p *planner) binding(b *Binding) *amqp.Error {
 	case p.Verb == Verify:
 		return amqp.Errorf(amqp.NotFound, "no binding of '%s' to %s", b.Destination, b.Source.AsExchange())
 	default:
+		if err := p.checkDelayedBinding(source, b); err != nil {
+			return err
+		}
 		p.put(edited(b, func(b *Binding) { b.Previous = Owner{} }))
 	}
 	return nil

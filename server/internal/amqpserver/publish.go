@@ -94,9 +94,13 @@ func (c *conn) route(p *publishing) (err *amqp.Error) {
 		return amqp.Errorf(amqp.AccessRefused, "cannot publish to internal %s", name.AsExchange())
 	}
 	if s.Owners != nil {
-		return c.routeByOwners(topology, exchange, p)
+		err = c.routeByOwners(topology, exchange, p)
+	} else {
+		p.route, err = topology.Route(exchange, &p.Message, p.keys, nil)
 	}
-	p.route, err = topology.Route(exchange, &p.Message, p.keys, nil)
+	if err == nil && p.IsDelayed(p.route) {
+		return s.state().CheckDelay(name, p.route)
+	}
 	return err
 }
 

@@ -67,6 +67,9 @@ func (l *DeadLetters) route(
 	m, death, origin := readLetter(q, letter)
 	origin = append(origin, batch.RecordHeader{Key: []byte(queueing.ExchangeHeader), Value: []byte(name.Name)})
 	route, refused := image.Routing.Route(exchange, &m, m.Die(death), l.Allows)
+	if refused == nil && m.IsDelayed(route) {
+		refused = l.Resolver.Routing(image).CheckDelay(name, route)
+	}
 	if refused != nil {
 		return refused
 	}

@@ -39,9 +39,10 @@ const (
 type DeadLetters struct {
 	Config
 
-	// These two are only for dead-letter exchanges.
-	Recent func(context.Context) error // leadership.Contact.Recent
-	Allows func(routing.Link) bool     // ownership.Registry.Allows
+	// These are only for dead-letter exchanges.
+	Recent   func(context.Context) error // leadership.Contact.Recent
+	Allows   func(routing.Link) bool     // ownership.Registry.Allows
+	Resolver *cluster.Resolver
 
 	drops throttle.LogLines[struct{}]
 }
