@@ -197,4 +197,7 @@ const (
 	// ForeignTopic, in a group of a DescribeConfigs response, means that the group's dead-letter
 	// topic may belong to somebody else. It has no value.
 	ForeignTopic = 10020 // DescribeConfigsResponse.Resources
+	// Origins, for the topic or group of a queue that AMQP has declared, has the queueing.SettingOrigin of its
+	// settings, as JSON by config.
+	Origins = 10021 // DescribeConfigsResponse.Resources
 )

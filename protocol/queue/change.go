@@ -7,13 +7,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"balsa/internal/rules/queueing"
 )
 
 // Change has new values for settings of a queue.
 type Change struct {
 	Queue string
 	Group string // whose settings change; empty: the one with the queue's name
-	// Values are by Setting.Name, in the form of Setting.Value. An empty one is the default.
+	// Values are by Setting.Name, in the form of Setting.Value. An empty one is the default, or in a
+	// queue that AMQP has declared, the value of its argument or policy.
 	Values       map[string]string
 	ValidateOnly bool
 }
@@ -126,8 +129,18 @@ func (e *edit) read(options []option, have configValues, group string) (map[stri
 		if err != nil {
 			return nil, &SettingError{o.name, err}
 		}
-		d := compare(o.config, have.all[o.config], value)
-		if d.Have != d.Want && (value != "" || have.isSet(o.config)) {
+		d := compare(o.config, have.origin(o.config).Value, value)
+		changes := d.Have != d.Want && (value != "" || have.isSet(o.config))
+		if origin, declared := have.origins[o.config]; declared {
+			altered := origin.Source == queueing.FromAlter
+			if strings.TrimSpace(text) == "" { // an operator policy may hide the alteration
+				value, d.Want = "", o.show(origin.Unaltered)
+				configs[o.config], changes = "", altered || d.Have != d.Want
+			} else { // an equal value must stay when its policy goes
+				value, changes = cmp.Or(value, queueing.SettingOf(o.name).Default), d.Have != d.Want || !altered
+			}
+		}
+		if changes {
 			d.Group, d.Want, d.Applied = group, cmp.Or(d.Want, "the default"), true
 			configs[o.config], e.differences = value, append(e.differences, d)
 		}

@@ -40,31 +40,47 @@ const (
 	unlimited = "unlimited"
 )
 
-func topicOptions() []option {
-	return []option{
-		{"ttl", ConfigRetention, spelling{showMillis, parseTTL}, "How long a message waits at most"},
-		{"delay", ConfigDelay, duration("0"), "Delay of messages that ask for none"},
-		{"deduplicate", ConfigDeduplication, optional(showName), "Store a repeated id or content only once"},
-		{"window", ConfigWindow, duration("300000"), "How long deduplicate recognises duplicates"},
-		{"unique", ConfigUntil, toggle(untilDone), "An id is taken until its message is done"},
-		{"max-messages", queueing.ConfigMaxMessages, limit(), "Messages that can wait in a partition"},
-		{"max-bytes", queueing.ConfigMaxBytes, limit(), "Bytes of their values"},
-		{"overflow", queueing.ConfigOverflow, optional(showOverflow), "drop-head, reject-publish, reject-publish-dlx"},
-		{"max-priority", queueing.ConfigMaxPriority, optional(showMaxPriority), "Highest numeric priority"},
+func topicOptions() []option { return options(false, "") }
+
+func groupOptions(queue string) []option { return options(true, queue) }
+
+// options returns the rows of queueing.Settings that have a flag.
+func options(ofGroup bool, queue string) (all []option) {
+	for _, s := range queueing.Settings {
+		if s.Flag == "" || s.OfGroup != ofGroup {
+			continue
+		}
+		o := option{s.Flag, s.Config, spellingOf(s), s.Help}
+		if s.Form == queueing.Filter {
+			o.config += queue
+		}
+		all = append(all, o)
 	}
+	return all
 }
 
-func groupOptions(queue string) []option {
-	return []option{
-		{"visibility", ConfigVisibility, duration(""), "How long a received message is hidden"},
-		{"max-deliveries", ConfigMaxDeliveries, number(), "Deliveries before a message is given up"},
-		{"dead-letters", ConfigDeadLetters, optional(showName), "Topic for messages that are given up"},
-		{"max-in-flight", ConfigMaxInFlight, number(), "Messages of a partition in flight at most"},
-		{"per-key", keylimit.ConfigInFlight, optional(showPerKey), "Messages of a key in flight at most"},
-		{"rate", keylimit.ConfigRate, optional(showRate), "Rate limit of each key, such as 100/1m"},
-		{"ordered", ConfigOrdering, toggle("key"), "Messages of a key go in order, one at a time"},
-		{"fair", keylimit.ConfigFair, toggle("true"), "Keys are served round-robin"},
-		{"filter", ConfigFilter + queue, optional(showFilter), "The messages that the group gets; {} is all"},
+func spellingOf(s *queueing.Setting) spelling {
+	switch s.Form {
+	case queueing.TTL:
+		return spelling{showMillis, parseTTL}
+	case queueing.Millis:
+		return duration(s.Default)
+	case queueing.Limit:
+		return limit()
+	case queueing.Ranks:
+		return optional(showMaxPriority)
+	case queueing.Toggle:
+		return toggle(s.Choices[1])
+	case queueing.Choice, queueing.Name:
+		return optional(func(value string) string { return cmp.Or(value, s.Default, none) })
+	case queueing.PerKey:
+		return optional(showPerKey)
+	case queueing.Rate:
+		return optional(showRate)
+	case queueing.Filter:
+		return optional(showFilter)
+	default:
+		return number()
 	}
 }
 
@@ -142,7 +158,6 @@ func limit() spelling {
 	}}
 }
 
-func showOverflow(value string) string    { return cmp.Or(value, queueing.DropHead) }
 func showMaxPriority(value string) string { return cmp.Or(strings.TrimLeft(value, "0"), none) }
 
 // toggle is the spelling of a config that is either on, with this value, or at its default.
@@ -168,8 +183,6 @@ func optional(show func(string) string) spelling {
 		return text, nil
 	}}
 }
-
-func showName(value string) string { return cmp.Or(value, none) }
 
 func showPerKey(value string) string {
 	return strings.ToLower(cmp.Or(strings.TrimSpace(value), keylimit.None))

@@ -1,7 +1,9 @@
 package queue
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +16,8 @@ import (
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/schedule"
+	"balsa/internal/tagged"
+	"balsa/protocol"
 )
 
 // Setup describes a queue in the words of `balsa queue create`.
@@ -45,6 +49,11 @@ type Setting struct {
 	Value   string `json:"value"`   // as the flag takes it
 	Default bool   `json:"default"` // it was not set for this queue
 	Help    string `json:"-"`       // empty for a config without a flag, which Change does not take
+	Config  string `json:"config"`
+	// Source is default or set. If AMQP has declared the queue, it can also be argument, policy, operator
+	// policy or altered.
+	Source string `json:"source"`
+	Policy string `json:"policy,omitempty"` // the name of that source
 }
 
 // Setup returns the settings of a queue and its groups. Errors: *NotFoundError, *NotQueueError.
@@ -94,6 +103,7 @@ func unlessDenied(err error) error {
 type configValues struct {
 	all     map[string]string
 	sources map[string]kmsg.ConfigSource
+	origins map[string]queueing.SettingOrigin // only for a queue that AMQP has declared
 }
 
 func (q *Queues) configValues(ctx context.Context, kind kmsg.ConfigResourceType, name string) (configValues, error) {
@@ -101,11 +111,12 @@ func (q *Queues) configValues(ctx context.Context, kind kmsg.ConfigResourceType,
 	if err != nil {
 		return configValues{}, err
 	}
-	v := configValues{map[string]string{}, map[string]kmsg.ConfigSource{}}
+	v := configValues{all: map[string]string{}, sources: map[string]kmsg.ConfigSource{}}
 	for _, resource := range resources {
 		if err := kafkaerr.FromCode(resource.ErrorCode, resource.ErrorMessage); err != nil {
 			return configValues{}, fmt.Errorf("read the configs of %s: %w", name, err)
 		}
+		_ = json.Unmarshal(protocol.BytesTag(&resource.UnknownTags, tagged.Origins), &v.origins) // it may be missing
 		for _, c := range resource.Configs {
 			if c.Value != nil {
 				v.all[c.Name], v.sources[c.Name] = *c.Value, c.Source
@@ -140,6 +151,20 @@ func (v configValues) isSet(config string) bool {
 	return v.sources[config] == kmsg.ConfigSourceDynamicTopicConfig || v.sources[config] == kmsg.ConfigSourceGroupConfig
 }
 
+// sourceSet is the Setting.Source of a config that has no argument or policy.
+const sourceSet = "set"
+
+// origin returns the value that holds for a config, with its source.
+func (v configValues) origin(config string) queueing.Sourced {
+	if o, declared := v.origins[config]; declared {
+		o.Value = cmp.Or(o.Value, v.all[config])
+		return o.Sourced
+	} else if v.isSet(config) {
+		return queueing.Sourced{Value: v.all[config], Source: sourceSet}
+	}
+	return queueing.Sourced{Value: v.all[config], Source: queueing.FromDefault}
+}
+
 // settings returns the values of some options, and then the other configs that were set.
 func (v configValues) settings(options []option) (list []Setting) {
 	if v.all == nil {
@@ -147,12 +172,16 @@ func (v configValues) settings(options []option) (list []Setting) {
 	}
 	others := maps.Clone(v.all)
 	for _, o := range options {
-		list = append(list, Setting{o.name, o.show(v.all[o.config]), !v.isSet(o.config), o.help})
+		from := v.origin(o.config)
+		list = append(list, Setting{
+			Name: o.name, Value: o.show(from.Value), Default: !v.isSet(o.config) && !from.ByPolicy(), Help: o.help,
+			Config: o.config, Source: from.Source, Policy: from.Policy,
+		})
 		delete(others, o.config)
 	}
 	for _, config := range slices.Sorted(maps.Keys(others)) {
 		if v.isSet(config) && !shownElsewhere(config) {
-			list = append(list, Setting{Name: config, Value: others[config]})
+			list = append(list, Setting{Name: config, Value: others[config], Config: config, Source: sourceSet})
 		}
 	}
 	return list

@@ -113,16 +113,17 @@ func (d *Decider) incrementalAlterConfigs(img *Image, req *kmsg.IncrementalAlter
 		return resourceKey{r.ResourceType, r.ResourceName}
 	}
 	var records []Record
+	queues := newAlterations()
 	for r, times := range eachOnce(req.Resources, keyOf) {
-		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, func(res resource) (map[string]string, *failure) {
-			return d.applyOperations(res, r.Configs)
-		})
+		queues.named = r.Configs
+		next := func(res resource) (map[string]string, *failure) { return d.applyOperations(res, r.Configs) }
+		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, queues, next)
 		records = append(records, changes...)
 		answer := kmsg.NewIncrementalAlterConfigsResponseResource()
 		answer.ResourceType, answer.ResourceName, answer.ErrorCode, answer.ErrorMessage = r.ResourceType, r.ResourceName, f.code(), f.text()
 		resp.Resources = append(resp.Resources, answer)
 	}
-	if req.ValidateOnly {
+	if records = append(records, queues.records(img)...); req.ValidateOnly {
 		records = nil
 	}
 	return Decision{Records: records, Response: resp}
@@ -137,29 +138,32 @@ func (d *Decider) alterConfigs(img *Image, req *kmsg.AlterConfigsRequest) Decisi
 		return resourceKey{r.ResourceType, r.ResourceName}
 	}
 	var records []Record
+	queues := newAlterations()
 	for r, times := range eachOnce(req.Resources, keyOf) {
-		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, func(res resource) (map[string]string, *failure) {
+		next := func(res resource) (map[string]string, *failure) {
 			configs, f := replaceConfigs(r.Configs)
 			if f == nil && res.scope == ScopeGroup {
 				keepPauses(res.set, configs)
 			}
 			return configs, f
-		})
+		}
+		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, queues, next)
 		records = append(records, changes...)
 		answer := kmsg.NewAlterConfigsResponseResource()
 		answer.ResourceType, answer.ResourceName, answer.ErrorCode, answer.ErrorMessage = r.ResourceType, r.ResourceName, f.code(), f.text()
 		resp.Resources = append(resp.Resources, answer)
 	}
-	if req.ValidateOnly {
+	if records = append(records, queues.records(img)...); req.ValidateOnly {
 		records = nil
 	}
 	return Decision{Records: records, Response: resp}
 }
 
 // alter returns the records that change the configs of a resource to those returned by next. tags
-// are the tagged fields of the resource in the request.
+// are the tagged fields of the resource in the request. queues is nil for a new queue.
 func (d *Decider) alter(
-	img *Image, key resourceKey, times int, tags *kmsg.Tags, next func(resource) (map[string]string, *failure),
+	img *Image, key resourceKey, times int, tags *kmsg.Tags, queues *alterations,
+	next func(resource) (map[string]string, *failure),
 ) ([]Record, *failure) {
 	if times > 1 {
 		return nil, failf(kerr.InvalidRequest, "Each resource must appear at most once.")
@@ -187,6 +191,10 @@ func (d *Decider) alter(
 	for name, value := range configs {
 		configs[name] = strings.TrimSpace(value)
 	}
+	altered, f := queues.alter(img, &res, configs)
+	if f != nil {
+		return nil, f
+	}
 	var before, owners map[owner.Key]owner.Owner
 	if res.scope == ScopeGroup {
 		before = img.Owners[res.group]
@@ -197,6 +205,7 @@ func (d *Decider) alter(
 	if f := d.budget.takeConfigs(&res, configs, owners); f != nil {
 		return nil, f
 	}
+	queues.keep(altered)
 	return append(res.changes(configs), ownerRecords(res.group, before, owners)...), nil
 }
 

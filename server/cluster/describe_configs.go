@@ -31,6 +31,7 @@ func (r *Resolver) DescribeConfigs(img *Image, req *kmsg.DescribeConfigsRequest)
 				answer.Configs = append(answer.Configs, c.answer(req))
 			}
 		}
+		img.addOrigins(&answer)
 		resp.Resources = append(resp.Resources, answer)
 	}
 	return resp

@@ -136,6 +136,9 @@ func queueLevel(records []Record) (level int16) {
 			if level = max(level, RoutingLevel); r.change.HasPolicies() {
 				level = max(level, policyLevel)
 			}
+			if r.change.HasSources() {
+				level = max(level, queueing.SourcesLevel)
+			}
 		case TopicCreated:
 			for name := range r.Topic.Configs {
 				need(topicConfigs, name)

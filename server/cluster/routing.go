@@ -11,7 +11,6 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/internal/tagged"
 	"balsa/internal/wire"
@@ -120,54 +119,38 @@ func (d *Decider) carryOut(c *creation, op routing.Operation, plan routing.Plan)
 		}
 		records = c.img.topicDeletion(t)
 	}
+	// A deletion always succeeds, although the policies that take over may be larger.
 	for _, change := range plan.Changes {
-		growth := c.img.Routing.Growth(change)
-		if f := d.budget.take(charge{d.budget.ledger(bounds.Routing), growth.User, growth.Bytes}); f != nil {
-			return nil, f
-		}
-		if q, ok := change.Entry.(*routing.Queue); ok && !change.Removed {
-			before := c.img.Routing.Queue(q.Name.Topic())
-			if op.Verb == routing.Restore {
-				before = op.Entry.(*routing.Queue)
-			}
-			more, f := d.configureQueue(c, q, before)
-			if f != nil {
+		if growth := c.img.Routing.Growth(change); op.Verb != routing.Delete {
+			if f := d.budget.take(charge{d.budget.ledger(bounds.Routing), growth.User, growth.Bytes}); f != nil {
 				return nil, f
 			}
-			records = append(records, more...)
 		}
 	}
-	return append(records, routingRecords(plan.Changes)...), nil
+	changes := routingRecords(plan.Changes)
+	for _, q := range plan.Governed {
+		var more []Record
+		switch before := c.img.Routing.Queue(q.Name.Topic()); {
+		case op.Verb == routing.Restore:
+			more, f = c.img.restoreSettings(op.Entry.(*routing.Queue), q, plan.After)
+		case before != nil:
+			more = c.img.followPolicies(before, c.img.Routing, q, plan.After)
+		default:
+			more, f = d.createQueue(c, q)
+			records, more = append(records, more...), nil
+		}
+		if f != nil {
+			return nil, f
+		}
+		changes = append(changes, more...)
+	}
+	return append(records, changes...), nil
 }
 
-// configureQueue returns the records that give a declared queue its topic and its configs. before is
-// the declaration that the topic follows so far, or nil.
-func (d *Decider) configureQueue(c *creation, q, before *routing.Queue) (records []Record, f *failure) {
-	name := q.Name.Topic()
-	topic, group := q.Configs()
-	var oldTopic, oldGroup map[string]string
-	if before != nil {
-		oldTopic, oldGroup = before.Configs()
-		if before.Quorum() && len(before.Policy) > 0 && before.Applied.IsZero() && !q.Applied.IsZero() {
-			oldTopic[queueing.ConfigOverflow] = "unknown" // release 0.4 preferred the argument to the policy
-		}
-		for _, config := range q.OutgrownConfigs(before, c.img.TopicsByName[name].Configs) {
-			oldTopic[config] = "unknown"
-		}
-		records, f = d.reconfigure(c.img, resourceKey{kmsg.ConfigResourceTypeTopic, name}, oldTopic, topic)
-	} else {
-		records, f = d.createQueue(c, q, topic)
-	}
-	if f != nil {
-		return nil, f
-	}
-	more, f := d.reconfigure(c.img, resourceKey{kmsg.ConfigResourceTypeGroupConfig, name}, oldGroup, group)
-	return append(records, more...), f
-}
-
-// createQueue returns the record that creates the topic of a queue. An exclusive queue ends with its
-// connection, so it has one replica, on that node.
-func (d *Decider) createQueue(c *creation, q *routing.Queue, configs map[string]string) ([]Record, *failure) {
+// createQueue returns the records for the topic and the group configs of a new queue. An exclusive queue
+// ends with its connection, so it has one replica, on that node.
+func (d *Decider) createQueue(c *creation, q *routing.Queue) ([]Record, *failure) {
+	configs, ofGroup := q.Configs()
 	asked := kmsg.CreateTopicsRequestTopic{Topic: q.Name.Topic(), NumPartitions: 1, ReplicationFactor: -1}
 	if q.IsExclusive() {
 		asked.NumPartitions = -1
@@ -183,24 +166,15 @@ func (d *Decider) createQueue(c *creation, q *routing.Queue, configs map[string]
 	if f != nil {
 		return nil, f
 	}
-	return []Record{TopicCreated{*t}}, nil
-}
-
-// reconfigure applies the difference between two sets of configs. So an operator's changes to other
-// configs stay.
-func (d *Decider) reconfigure(img *Image, key resourceKey, before, after map[string]string) ([]Record, *failure) {
-	if maps.Equal(before, after) {
-		return nil, nil
+	if q.IsStream() {
+		return []Record{TopicCreated{*t}}, nil
 	}
-	return d.alter(img, key, 1, new(kmsg.Tags), func(res resource) (map[string]string, *failure) {
-		configs := map[string]string{}
-		maps.Copy(configs, res.set)
-		maps.DeleteFunc(configs, func(name, _ string) bool { return before[name] != "" && after[name] == "" })
-		for name, value := range after {
-			if before[name] != value {
-				configs[name] = value
-			}
-		}
-		return configs, nil
+	group := resourceKey{kmsg.ConfigResourceTypeGroupConfig, t.Name}
+	records, f := d.alter(c.img, group, 1, new(kmsg.Tags), nil, func(res resource) (map[string]string, *failure) {
+		all := map[string]string{}
+		maps.Copy(all, res.set)
+		maps.Copy(all, ofGroup)
+		return all, nil
 	})
+	return append([]Record{TopicCreated{*t}}, records...), f
 }

@@ -118,39 +118,6 @@ func TestPolicyReachesManyQueues(t *testing.T) {
 	}
 }
 
-// Release 0.4 has stored the time to live of an imported policy as retention.ms.
-func TestRetentionOfAnOldImport(t *testing.T) {
-	settings, img := config.Default(), NewImage()
-	d := NewDecider(&settings, func(raft.NodeID) bool { return true }, rand.New(rand.NewPCG(1, 2)))
-	do := func(verb routing.Verb, e routing.Entry, want string) {
-		t.Helper()
-		results, err := routing.Do(t.Context(), func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-			decision, err := d.Decide(img, req)
-			img = img.Apply(img.Version+1, decision.Records)
-			return decision.Response, err
-		}, routing.Operation{Verb: verb, Entry: e})
-		if err != nil || results[0] != nil {
-			t.Fatal(err, results)
-		}
-		configs := img.TopicsByName["q"].Configs
-		if got := configs["cleanup.policy"] + " " + configs["retention.ms"]; got != want {
-			t.Fatalf("after %+v: got %q, want %q", e, got, want)
-		}
-	}
-	name, ttl := routing.Name{VHost: "/", Name: "q"}, amqp.Table{}.With(routing.ArgMessageTTL, int64(50))
-	policy := func(ms int64) *routing.Policy {
-		return &routing.Policy{Name: name, ApplyTo: "all", Definition: amqp.Table{}.With("message-ttl", ms)}
-	}
-	do(routing.Declare, &routing.Queue{Name: name, Arguments: ttl}, "ack,delete 50")
-	imported := &routing.Queue{Name: name, Policy: ttl}
-	img = img.Apply(img.Version+1, routingRecords([]routing.Change{{Entry: imported}}))
-	do(routing.Declare, policy(50), "ack,delete 50")
-	do(routing.Declare, policy(1), "ack,delete 50")
-	do(routing.Declare, policy(51), "ack ")
-	do(routing.Delete, policy(51), "ack ")
-	do(routing.SetPolicy, imported, "ack ")
-}
-
 func TestExclusiveQueueCannotBeReassigned(t *testing.T) {
 	w := newWorld(t, 2)
 	w.tryCreate(byHand("q", []int32{1}))

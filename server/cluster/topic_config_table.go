@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/queueing"
@@ -24,17 +22,11 @@ const (
 	typeList   = kmsg.ConfigTypeList
 )
 
-// maxDelayMs is the longest delay of a record in a queue.
-const maxDelayMs = int64(12 * time.Hour / time.Millisecond)
-
-// maxWindowMs is the longest time in which repeated records are recognised.
-const maxWindowMs = int64(24 * time.Hour / time.Millisecond)
-
 const maxLong = "9223372036854775807"
 
 // topicConfigs are the topic configs of Kafka 4 with balsa's defaults. If a config has no effect,
 // its Doc says so.
-var topicConfigs = newConfigTable([]ConfigDef{
+var topicConfigs = newConfigTable(append(queueConfigs(), []ConfigDef{
 	{
 		Name: "cleanup.policy", Type: typeList, Default: "delete", Broker: "log.cleanup.policy", check: listOf("ack", "compact", "delete"),
 		Doc: "With delete, retention removes records. With compact, records need keys, and each key's last value " +
@@ -134,50 +126,9 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Doc: "Kept for tools; the broker decides how it allocates segment files.",
 	},
 	{
-		Name: "queue.deduplication", Type: typeString, Default: "none", Feature: FeatureQueue, check: oneOf("none", "id", "content"),
-		Doc: "With id, a queue drops duplicates by the header balsa.deduplication.id. With content, by value if " +
-			"that is missing. Both exclude transactions.",
-	},
-	{
-		Name: "queue.deduplication.until", Type: typeString, Default: "window", Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: oneOf("window", "done"),
-		Doc: "How long queue.deduplication recognises the duplicates of a record. " +
-			"window: for queue.deduplication.window.ms. " +
-			"done: until all share groups have acknowledged it or given it up, however long that takes.",
-	},
-	{
-		Name: "queue.deduplication.window.ms", Type: typeLong, Default: "300000", Feature: FeatureQueue, check: between(1, maxWindowMs),
-		Doc: "The deduplication window, in ms; at most one day. Acknowledged records and their ids stay that long.",
-	},
-	{
-		Name: "queue.delay.ms", Type: typeLong, Default: "0", Feature: FeatureQueue, check: between(0, maxDelayMs),
-		Doc: "A queue's default delivery delay, in ms; at most 12 hours. " +
-			"The headers balsa.delay.ms and balsa.deliver.at override it.",
-	},
-	{
 		Name: "queue.invalid.headers", Type: typeString, Default: "refuse", Hidden: true,
 		Feature: FeatureQueue, Level: PauseLevel, check: oneOf("refuse", "ignore"),
 		Doc: "In a queue: whether a record with an invalid delay or priority is refused, or stored with a warning.",
-	},
-	{
-		Name: queueing.ConfigMaxBytes, Type: typeLong, Default: "-1", Hidden: true,
-		Feature: FeatureQueue, Level: RoutingLevel, check: atLeast(-1),
-		Doc: "Like queue.max.messages, for the bytes of their values.",
-	},
-	{
-		Name: queueing.ConfigMaxMessages, Type: typeLong, Default: "-1", Hidden: true,
-		Feature: FeatureQueue, Level: RoutingLevel, check: atLeast(-1),
-		Doc: "Maximum waiting messages per partition and group; -1: no limit.",
-	},
-	{
-		Name: queueing.ConfigMaxPriority, Type: typeInt, Default: "0", Hidden: true,
-		Feature: FeatureQueue, Level: RoutingLevel, check: between(0, 255),
-		Doc: "Makes priorities strict, and numbers up to this one; at most 255.",
-	},
-	{
-		Name: queueing.ConfigOverflow, Type: typeString, Default: queueing.DropHead, Hidden: true,
-		Feature: FeatureQueue, Level: RoutingLevel,
-		check: oneOf(queueing.DropHead, queueing.RejectPublish, queueing.RejectPublishDLX),
-		Doc:   "For a full queue: drop-head, reject-publish or reject-publish-dlx.",
 	},
 	{
 		Name: configCopyDisable, Type: typeBool, Default: "false",
@@ -238,4 +189,29 @@ var topicConfigs = newConfigTable([]ConfigDef{
 		Name: "unclean.leader.election.enable", Type: typeBool, Default: "false", Broker: "unclean.leader.election.enable",
 		Doc: "Has no effect: Raft never elects a replica that lacks an acknowledged record.",
 	},
-})
+}...))
+
+// queueConfigs returns the topic configs that the rows of queueing.Settings define.
+func queueConfigs() (all []ConfigDef) {
+	for _, s := range queueing.Settings {
+		d := ConfigDef{
+			Name: s.Config, Type: typeLong, Default: s.Default, Doc: s.Doc, Feature: FeatureQueue,
+			check: between(s.Least, s.Most),
+		}
+		if s.Level > 1 { // tools write back all configs that they see, which must not raise the level further
+			d.Level, d.Hidden = s.Level, true
+		}
+		switch {
+		case s.Level == 0:
+			continue
+		case s.Choices != nil:
+			d.Type, d.check = typeString, oneOf(s.Choices...)
+		case s.Form == queueing.Limit:
+			d.check = atLeast(-1)
+		case s.Form == queueing.Ranks:
+			d.Type = typeInt
+		}
+		all = append(all, d)
+	}
+	return all
+}

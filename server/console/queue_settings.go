@@ -65,7 +65,7 @@ func (v *visit) changeSettings() error {
 	d := &dialog{
 		Section: "queues", Subject: link{page.Queue.Label(), back}, Back: back,
 		Title: "Change settings", Button: "Save",
-		Text: "A change applies at once. An empty field returns to its default.",
+		Text: "A change applies at once. An empty field returns to its default, or to its argument or policy.",
 	}
 	if len(page.Groups) > 1 {
 		d.Text += " The fields up to the filter hold only for group " + page.Queue.Group + "."

@@ -82,7 +82,7 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 			e = routing.WithoutApplied(e)
 		}
 		if routing.Visible(e, r.Rights) {
-			entries = append(entries, e)
+			entries = append(entries, routing.WithoutAlterations(e))
 		}
 	}
 	resp.UnknownTags.Set(tagged.Topology, wire.Append(nil, &entries))

@@ -101,6 +101,7 @@ type produceOptions struct {
 	onFull   queueing.OnFull
 	// inspector is nil for dead letters and ticks: nobody could correct their headers.
 	inspector *inspector
+	policyTTL bool // limitTTL has given the records a time to live
 }
 
 func (p *Partition) produce(b batch.Batch, v *Verification, opts produceOptions) (*Append, error) {
@@ -138,7 +139,7 @@ func (p *Partition) confirmRefusal(g *raft.Group, l raft.Leadership, refusal err
 
 // checkAndPropose validates a batch, checks its sequence numbers and its transaction, and proposes it.
 func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, opts produceOptions) (*Append, error) {
-	b, h, err := p.validate(b, opts)
+	b, h, err := p.validate(b, &opts)
 	if err == nil && !opts.tick {
 		err = refuseReserved(h.ProducerID)
 	}

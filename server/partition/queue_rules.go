@@ -75,7 +75,7 @@ func newFullError(a *Append, refused []queueing.Refusal, overflow string, sender
 // batch is never refused. The caller holds p.mu, and proposes the batch next.
 func (p *Partition) admitToQueue(a *Append, opts produceOptions) error {
 	rules := p.queueRules(p.image())
-	a.hasTTL = opts.inspector != nil && opts.inspector.hasTTL
+	a.hasTTL = opts.policyTTL || opts.inspector != nil && opts.inspector.hasTTL
 	a.enforces = rules.Enabled && (a.hasTTL || rules.Limited() || 0 <= rules.TTL && rules.TTL < shortTTL)
 	if !a.enforces {
 		return nil

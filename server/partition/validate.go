@@ -13,7 +13,7 @@ import (
 // configuration. Then it sets the timestamps that are the broker's to set, and applies
 // compression.type. It returns the batch to store: b itself, or a copy. Errors are those of package
 // batch, and *RecordErrors.
-func (p *Partition) validate(b batch.Batch, opts produceOptions) (batch.Batch, batch.Header, error) {
+func (p *Partition) validate(b batch.Batch, opts *produceOptions) (batch.Batch, batch.Header, error) {
 	c := p.config.Load()
 	limits := batch.Limits{MaxBytes: opts.maxBytes}
 	if opts.mayWrite != nil {
@@ -41,6 +41,9 @@ func (p *Partition) validate(b batch.Batch, opts produceOptions) (batch.Batch, b
 		}
 	}
 	if b, err = p.compress(b, opts.maxBytes); err != nil {
+		return nil, batch.Header{}, err
+	}
+	if b, err = p.limitTTL(b, opts); err != nil {
 		return nil, batch.Header{}, err
 	}
 	switch {

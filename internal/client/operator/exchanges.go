@@ -12,6 +12,7 @@ import (
 	"balsa/internal/amqp"
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/internal/wire"
 	"balsa/protocol/queue"
@@ -220,6 +221,8 @@ type QueueRouting struct {
 	ConsumerTimeoutMs int64      `json:"consumer_timeout_ms"`
 	Bindings          []Binding  `json:"bindings"`
 	Consumers         []Consumer `json:"consumers"`
+
+	deadLetters, consumerTimeout queueing.Sourced // without values
 }
 
 // Consumer describes a consumer of AMQP.
@@ -257,6 +260,8 @@ func (t Topology) describeQueue(topic string) *QueueRouting {
 			q.Applied.Policy, q.Applied.OperatorPolicy, t.Ignored(q),
 		}
 		r.ConsumerTimeoutMs = q.ConsumerTimeout().Milliseconds()
+		r.deadLetters = t.SourceOf(q, routing.ArgDeadLetterExchange)
+		r.consumerTimeout = t.SourceOf(q, routing.ArgConsumerTimeout)
 	} else if len(r.Bindings)+len(r.Consumers) == 0 {
 		return nil
 	}
@@ -288,7 +293,8 @@ func ownSetting(setup *queue.Setup, name string) *queue.Setting {
 func (r *QueueRouting) Amend(setup *queue.Setup) {
 	s := ownSetting(setup, "dead-letters")
 	if r != nil && r.DeadLetters != "" && s != nil && s.Value == "none" { // a topic comes first
-		*s = queue.Setting{Name: s.Name, Value: r.DeadLetters}
+		*s = queue.Setting{Name: s.Name, Value: r.DeadLetters, Config: s.Config}
+		s.Source, s.Policy = r.deadLetters.Source, r.deadLetters.Policy
 	}
 }
 
@@ -309,6 +315,9 @@ func (r *QueueRouting) AmendVisibility(setup *queue.Setup) {
 	}
 	s.Help = "Consumer timeout of AMQP; other clients get " + s.Value
 	s.Value, s.Default = held, s.Default && r.ConsumerTimeoutMs == 0
+	if r.ConsumerTimeoutMs > 0 {
+		s.Source, s.Policy = r.consumerTimeout.Source, r.consumerTimeout.Policy
+	}
 }
 
 // Arguments writes a table as `balsa exchange` takes it: NAME=VALUE, with each value in JSON.

@@ -12,7 +12,7 @@ import (
 // not obvious. harms means that some may never be delivered, or out of order.
 func EffectOnStored(d queue.Difference) (effect string, harms bool) {
 	switch {
-	case !d.Applied:
+	case !d.Applied, d.Have == d.Want && d.Setting != "ttl":
 	case d.Setting == "max-deliveries":
 		have, _ := strconv.Atoi(d.Have)
 		want, toDefault := strconv.Atoi(d.Want)
@@ -24,7 +24,7 @@ func EffectOnStored(d queue.Difference) (effect string, harms bool) {
 		}
 	case d.Setting == "ttl":
 		have, unlimited := human.Duration(d.Have)
-		if want, err := human.Duration(d.Want); err == nil && (unlimited != nil || want < have) {
+		if want, err := human.Duration(d.Want); err == nil && (unlimited != nil || want < have || d.Have == d.Want) {
 			return "messages that have waited for " + d.Want + " are given up now", true
 		}
 	case (d.Setting == "max-messages" || d.Setting == "max-bytes") && isLower(d.Want, d.Have),
@@ -51,4 +51,12 @@ func isLower(limit, than string) bool {
 	a, err := strconv.ParseInt(limit, 10, 64)
 	b, unlimited := strconv.ParseInt(than, 10, 64)
 	return err == nil && (unlimited != nil || a < b)
+}
+
+// SourceOf says where the value of a setting comes from, such as "argument" or "policy 'bounded'".
+func SourceOf(s queue.Setting) string {
+	if s.Policy == "" {
+		return s.Source
+	}
+	return s.Source + " '" + s.Policy + "'"
 }

@@ -3,31 +3,25 @@ package routing
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/queueing"
 )
 
-// The arguments of queues that have an effect. Others are stored and ignored, as in RabbitMQ.
+// The arguments of queues that routing reads by name. queueing.Settings has all.
 const (
-	ArgQueueType          = "x-queue-type"
-	ArgMessageTTL         = "x-message-ttl"
-	ArgExpires            = "x-expires"
-	ArgDeadLetterExchange = "x-dead-letter-exchange"
-	ArgDeadLetterKey      = "x-dead-letter-routing-key"
-	ArgMaxLength          = "x-max-length"
-	ArgMaxBytes           = "x-max-length-bytes"
-	ArgOverflow           = "x-overflow"
-	ArgMaxPriority        = "x-max-priority"
-	ArgDeliveryLimit      = "x-delivery-limit"
-	ArgSingleActive       = "x-single-active-consumer"
+	ArgQueueType          = queueing.ArgQueueType
+	ArgMessageTTL         = queueing.ArgMessageTTL
+	ArgExpires            = queueing.ArgExpires
+	ArgDeadLetterExchange = queueing.ArgDeadLetterExchange
+	ArgDeadLetterKey      = queueing.ArgDeadLetterKey
+	ArgDeliveryLimit      = queueing.ArgDeliveryLimit
+	ArgSingleActive       = queueing.ArgSingleActive
 	// ArgConsumerTimeout is neither checked nor compared in a declaration, as in RabbitMQ.
-	ArgConsumerTimeout = "x-consumer-timeout"
+	ArgConsumerTimeout = queueing.ArgConsumerTimeout
 )
 
 // The arguments of exchanges and bindings.
@@ -50,12 +44,7 @@ const (
 	MaxMessageBytes = 16 << 20
 	// maxRecordBytes leaves room for the properties.
 	maxRecordBytes = MaxMessageBytes + 1<<20
-	// maxMillis bounds a time to live: ten years.
-	maxMillis = 10 * 365 * 24 * 3600 * 1000
-	// quorumRedeliveries is the default of ArgDeliveryLimit in a quorum queue.
-	quorumRedeliveries = 20
-	// noDeliveryLimit is a share.delivery.count.limit that stands for none.
-	noDeliveryLimit = 1_000_000
+	maxMillis      = queueing.MaxMillis
 )
 
 // argumentRule checks the value of an argument. check returns the fault, or "".
@@ -64,18 +53,48 @@ type argumentRule struct {
 	check func(value any) string
 }
 
-var queueArguments = []argumentRule{
-	{ArgExpires, integer(1, maxMillis)},
-	{ArgMessageTTL, integer(0, maxMillis)},
-	{ArgDeadLetterExchange, shortString},
-	{ArgDeadLetterKey, shortString},
-	{ArgMaxLength, integer(0, math.MaxInt64)},
-	{ArgMaxBytes, integer(0, math.MaxInt64)},
-	{ArgMaxPriority, integer(0, math.MaxUint8)},
-	{ArgOverflow, oneOf(queueing.DropHead, queueing.RejectPublish, queueing.RejectPublishDLX)},
-	{ArgSingleActive, oneOf(true, false)},
-	{ArgDeliveryLimit, integer(math.MinInt64, math.MaxInt64)},
-	{ArgQueueType, oneOf(classic, quorum, stream)},
+var (
+	queueArguments = append(
+		rulesWhere(func(s *queueing.Setting) bool { return s.IsFor(false) && s.Argument != ArgConsumerTimeout }),
+		argumentRule{ArgQueueType, oneOf(classic, quorum, stream)})
+	streamArguments = rulesWhere(func(s *queueing.Setting) bool { return !s.IsFor(false) })
+	policyArguments = rulesWhere(func(s *queueing.Setting) bool { return s.ByPolicy })
+)
+
+// rulesWhere returns the rules for the arguments of the settings that meet a condition.
+func rulesWhere(wanted func(*queueing.Setting) bool) (rules []argumentRule) {
+	for _, s := range settingsWhere(wanted) {
+		check := integer(s.Least, s.Most)
+		switch s.Form {
+		case queueing.Age:
+			check = maxAge
+		case queueing.Segment:
+			check = integer(0, math.MaxInt64)
+		case queueing.Name:
+			check = shortString
+		case queueing.Toggle:
+			check = oneOf(true, false)
+		case queueing.Choice:
+			var choices []any
+			for _, choice := range s.Choices {
+				choices = append(choices, choice)
+			}
+			check = oneOf(choices...)
+		default:
+		}
+		rules = append(rules, argumentRule{s.Argument, check})
+	}
+	return rules
+}
+
+// typesOf returns the types of queues that know an argument in RabbitMQ, and whether a policy can set it.
+func typesOf(argument string) (types queueing.QueueTypes, byPolicy bool) {
+	for _, s := range queueing.Settings {
+		if s.Argument == argument {
+			types, byPolicy = types|s.Types, s.ByPolicy
+		}
+	}
+	return types, byPolicy
 }
 
 var exchangeArguments = []argumentRule{{ArgAlternate, shortString}}
@@ -250,65 +269,4 @@ func (q *Queue) DeadLetterExchange() (exchange Name, routingKey *string, ok bool
 	}
 	name, ok := setting[string](q.Arguments, q.Policy, ArgDeadLetterExchange)
 	return q.Name.Sibling(name), routingKey, ok
-}
-
-// Configs returns the configs that make a topic and its share group behave as declared.
-func (q *Queue) Configs() (topic, group map[string]string) {
-	if q.IsStream() {
-		return q.streamConfigs(), nil
-	}
-	topic, group = queueing.ImpliedConfigs(q.Name.Topic())
-	topic["cleanup.policy"], topic["max.message.bytes"] = "ack", strconv.Itoa(maxRecordBytes)
-	if ms, ok := q.Arguments.Int(ArgMessageTTL); ok { // for that of a policy, see PolicyTTL
-		topic["cleanup.policy"], topic["retention.ms"] = "ack,delete", strconv.FormatInt(ms, 10)
-		topic["retention.bytes"] = "-1" // a broker's default must not delete messages
-	}
-	if n, ok := q.limit(ArgMaxLength); ok {
-		topic[queueing.ConfigMaxMessages] = strconv.FormatInt(n, 10)
-	}
-	if n, ok := q.limit(ArgMaxBytes); ok {
-		topic[queueing.ConfigMaxBytes] = strconv.FormatInt(n, 10)
-	}
-	first, second := q.Arguments, q.Policy
-	if q.Quorum() { // as in RabbitMQ
-		first, second = second, first
-	}
-	if overflow, ok := setting[string](first, second, ArgOverflow); ok {
-		topic[queueing.ConfigOverflow] = overflow
-	}
-	if n, _ := q.limit(ArgMaxPriority); n > 0 {
-		topic[queueing.ConfigMaxPriority] = strconv.FormatInt(n, 10)
-	}
-	deliveries := int64(noDeliveryLimit)
-	if n, ok := q.limit(ArgDeliveryLimit); ok && n >= 0 {
-		deliveries = min(n, noDeliveryLimit-1) + 1 // RabbitMQ counts only the repeated ones
-	} else if !ok && q.Quorum() {
-		deliveries = quorumRedeliveries + 1
-	}
-	group["share.auto.offset.reset"], group[deliveryLimitConfig] = "earliest", strconv.FormatInt(deliveries, 10)
-	return topic, group
-}
-
-const deliveryLimitConfig = "share.delivery.count.limit"
-
-// argumentsInEffect returns those arguments that a queue of another front end follows already. config
-// returns a config of its topic or group.
-func (q *Queue) argumentsInEffect(config func(name string) string) (found amqp.Table) {
-	wanted, group := q.Configs()
-	maps.Copy(wanted, group)
-	configsOf := map[string][]string{
-		ArgMessageTTL: {"cleanup.policy", "retention.ms"}, ArgDeliveryLimit: {deliveryLimitConfig},
-		ArgMaxLength: {queueing.ConfigMaxMessages}, ArgMaxBytes: {queueing.ConfigMaxBytes},
-		ArgOverflow: {queueing.ConfigOverflow}, ArgMaxPriority: {queueing.ConfigMaxPriority},
-	}
-	if q.IsStream() {
-		configsOf = streamConfigsOf
-	}
-	differs := func(name string) bool { return config(name) != wanted[name] }
-	for _, f := range q.Arguments {
-		if names := configsOf[f.Name]; names != nil && !slices.ContainsFunc(names, differs) {
-			found = append(found, f)
-		}
-	}
-	return found
 }

@@ -57,8 +57,8 @@ func (e *Exchange) Fields(f *wire.Fields) {
 // Fields implements wire.Message.
 func (q *Queue) Fields(f *wire.Fields) {
 	nameFields(f, &q.Name.VHost, &q.Name.Name)
-	applied := !q.Applied.IsZero()
-	flagFields(f, &q.Durable, &q.AutoDelete, &applied, &q.Name.Hashed)
+	applied, altered := !q.Applied.IsZero(), len(q.Altered) > 0
+	flagFields(f, &q.Durable, &q.AutoDelete, &applied, &q.Name.Hashed, &altered)
 	q.Exclusive.Fields(f)
 	tableFields(f, &q.Arguments)
 	tableFields(f, &q.Policy)
@@ -66,6 +66,9 @@ func (q *Queue) Fields(f *wire.Fields) {
 	wire.Fixed64(f, &q.Used)
 	if applied {
 		q.Applied.fields(f)
+	}
+	if altered {
+		tableFields(f, &q.Altered)
 	}
 }
 

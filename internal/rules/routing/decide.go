@@ -79,11 +79,14 @@ type State struct {
 	Matching *time.Duration
 }
 
-// Plan is the effect of an Operation. The controller keeps the topic of each added or changed Queue
-// in line with Queue.Configs.
+// Plan is the effect of an Operation.
 type Plan struct {
 	Changes     []Change
 	DeleteTopic string
+	// Governed are the queues that are new, or whose policies may have changed. The controller gives
+	// their topics and groups the configs that follow from After.
+	Governed []*Queue
+	After    Topology // with the Changes, if a queue is Governed
 }
 
 // Empty says whether the operation changes nothing.
@@ -120,6 +123,7 @@ func (s State) Decide(op Operation) (Plan, *amqp.Error) {
 	case *Policy:
 		err = p.policy(e)
 	}
+	p.After = p.Topology
 	return p.Plan, err
 }
 
@@ -305,7 +309,7 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 		if err := cmp.Or(q.check(), p.checkPrefix(q.Name)); err != nil {
 			return err
 		}
-		return p.putNew(edited(q, func(q *Queue) { q.Used = 0 }))
+		return p.putNew(edited(q, func(q *Queue) { q.Used, q.Altered = 0, nil }))
 	}
 	reach, kind := p.reachAsQueue, q.kind()
 	if q.IsStream() && p.Kind(q.Name.Topic()) == StreamTopic {

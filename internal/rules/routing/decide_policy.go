@@ -68,6 +68,9 @@ func (p *planner) follow(entry Entry, changed *Policy) *amqp.Error {
 // putGoverned stores an entry with new arguments from policies. If they make an existing queue expire,
 // that counts as a use. Otherwise it would get the extra time of a queue that is still being declared.
 func (p *planner) putGoverned(next Entry) {
+	if q, ok := next.(*Queue); ok {
+		defer func() { p.Governed = append(p.Governed, p.Queue(q.Name.Topic())) }()
+	}
 	if q, ok := next.(*Queue); ok && q.Expires() > 0 {
 		if before := p.Queue(q.Name.Topic()); before != nil && before.Expires() == 0 {
 			p.use(q)

@@ -18,7 +18,7 @@ func (p *planner) restoreQueue(q, current *Queue) *amqp.Error {
 	case q.IsStream() != (kind == StreamTopic):
 		return failed("the cleanup.policy of %s does not fit its declaration", q.Name.AsQueue())
 	}
-	declared := edited(AsDeclared(q).(*Queue), func(q *Queue) { q.Used = 0 })
+	declared := edited(AsDeclared(q).(*Queue), func(q *Queue) { q.Used, q.Altered = 0, nil })
 	if err := declared.check(); err != nil {
 		return err
 	}

@@ -70,7 +70,9 @@ type Queue struct {
 	Arguments           amqp.Table
 	Policy              amqp.Table // as that of an Exchange
 	Applied             Applied
-	Owner               Owner // for the dead-letter exchange
+	// Altered has the values that somebody has set in the configs of Settings, as strings by config.
+	Altered amqp.Table
+	Owner   Owner // for the dead-letter exchange
 	// Used is the version of the metadata at the last use that x-expires counts. It is 0 until a
 	// client has finished declaring the queue, or a later policy makes it expire.
 	Used uint64

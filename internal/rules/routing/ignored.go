@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
 )
 
 // Ignored names the arguments and keys of policies that have an effect in RabbitMQ, and none here.
@@ -33,8 +34,21 @@ var missedKeys = []string{
 // strategyKey asks at most for dead letters that are not lost, which holds for every queue.
 const strategyKey = "dead-letter-strategy"
 
+// typesOfIgnored has the keys without a setting that only some types of queues know in RabbitMQ 4.
+var typesOfIgnored = map[string]queueing.QueueTypes{
+	"initial-cluster-size": queueing.Stream,
+
+	strategyKey: queueing.Quorum, "target-group-size": queueing.Quorum,
+	"max-in-memory-length": queueing.Quorum, "max-in-memory-bytes": queueing.Quorum,
+
+	"queue-mode": queueing.Classic, "queue-master-locator": queueing.Classic,
+	"ha-mode": queueing.Classic, "ha-params": queueing.Classic, "ha-sync-mode": queueing.Classic,
+	"ha-promote-on-shutdown": queueing.Classic, "ha-promote-on-failure": queueing.Classic,
+}
+
 func hasEffect(policyKey string) bool {
-	return policyKey == ArgAlternate || policyKey == strategyKey || slices.Contains(policyArguments, "x-"+policyKey)
+	_, byPolicy := typesOf("x-" + policyKey)
+	return byPolicy || policyKey == ArgAlternate || policyKey == strategyKey
 }
 
 // IsPolicyKey says whether balsa, RabbitMQ or one of its usual plugins knows a key of a policy.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
 )
 
 // Policy gives arguments to the queues and exchanges of a virtual host whose names match a pattern.
@@ -42,29 +43,17 @@ var PolicyTargets = []string{"all", "exchanges", "queues", "classic_queues", "qu
 // exchangeTarget stands for exchanges among the types of queues.
 const exchangeTarget = "exchange"
 
-// foreignKeys has the keys that a type of queue does not know in RabbitMQ 4. It skips a whole policy
-// that has one of them.
-var foreignKeys = map[string][]string{
-	classic: {
-		"max-age", "stream-max-segment-size-bytes", "initial-cluster-size", "delivery-limit", "dead-letter-strategy",
-		"max-in-memory-length", "max-in-memory-bytes", "target-group-size",
-	},
-	quorum: {
-		"max-age", "stream-max-segment-size-bytes", "initial-cluster-size", "max-priority", "queue-mode", "ha-mode",
-		"ha-params", "ha-sync-mode", "ha-promote-on-shutdown", "ha-promote-on-failure", "queue-master-locator",
-	},
-	stream: {
-		"expires", "message-ttl", "dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy",
-		"max-length", "max-in-memory-length", "max-in-memory-bytes", "max-priority", "overflow", "queue-mode",
-		"delivery-limit", "target-group-size", "ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-shutdown",
-		"ha-promote-on-failure", "queue-master-locator",
-	},
+// queueTypes has the types of queues by their names.
+var queueTypes = map[string]queueing.QueueTypes{
+	classic: queueing.Classic, quorum: queueing.Quorum, stream: queueing.Stream,
 }
 
-// policyArguments are the arguments that a policy can set, by their names without "x-".
-var policyArguments = []string{
-	ArgMessageTTL, ArgExpires, ArgDeadLetterExchange, ArgDeadLetterKey, ArgMaxLength, ArgMaxBytes, ArgOverflow,
-	ArgDeliveryLimit, ArgConsumerTimeout, ArgMaxAge, ArgSegmentBytes,
+// isForeign says whether a type of queue does not know a key in RabbitMQ 4. It skips a whole policy
+// that has such a key.
+func isForeign(policyKey, kind string) bool {
+	types, _ := typesOf("x-" + policyKey)
+	types |= typesOfIgnored[policyKey]
+	return types != 0 && kind != exchangeTarget && types&queueTypes[kind] == 0
 }
 
 func (p *Policy) String() string {
@@ -105,9 +94,8 @@ func (p *Policy) Check() *amqp.Error {
 	if p.Operator && p.routes() {
 		return failed("%s cannot set a dead-letter or alternate exchange: use an ordinary policy", p)
 	}
-	rules := slices.Concat([]argumentRule{{ArgConsumerTimeout, integer(0, maxMillis)}}, queueArguments, streamArguments)
 	return cmp.Or(checkArguments(p.String(), exchangeArguments, p.Definition),
-		checkArguments(p.String(), rules, p.arguments(classic)))
+		checkArguments(p.String(), policyArguments, p.arguments(classic)))
 }
 
 // routes says whether the policy sends messages elsewhere.
@@ -137,7 +125,7 @@ func (p *Policy) arguments(kind string) (all amqp.Table) {
 		name := "x-" + f.Name
 		if kind == exchangeTarget && f.Name == ArgAlternate {
 			all = all.With(f.Name, f.Value)
-		} else if kind != exchangeTarget && slices.Contains(policyArguments, name) {
+		} else if _, byPolicy := typesOf(name); byPolicy && kind != exchangeTarget {
 			isTime := name == ArgMessageTTL || name == ArgExpires || name == ArgConsumerTimeout
 			if ms, _ := amqp.Int(f.Value); isTime && ms > maxMillis { // RabbitMQ bounds only arguments
 				f.Value = int64(maxMillis)
@@ -159,8 +147,8 @@ func (p *Policy) suits(kind string) bool {
 	default:
 		return false
 	}
-	isForeign := func(f amqp.Field) bool { return slices.Contains(foreignKeys[kind], f.Name) }
-	return !slices.ContainsFunc(p.Definition, isForeign) && (kind != exchangeTarget || !p.Operator)
+	foreign := func(f amqp.Field) bool { return isForeign(f.Name, kind) }
+	return !slices.ContainsFunc(p.Definition, foreign) && (kind != exchangeTarget || !p.Operator)
 }
 
 // outranks says whether p applies where both match. other may be nil.

@@ -82,13 +82,13 @@ func TestPoliciesReachEarlierAndLaterQueues(t *testing.T) {
 		&Queue{Name: named("quorum"), Durable: true, Arguments: table(ArgQueueType, quorum)})
 	w.want("early", ArgMessageTTL, 2)
 	w.want("late", ArgMessageTTL, 2)
-	w.want("late.dlq", ArgMaxLength, 1)
+	w.want("late.dlq", "x-max-length", 1)
 	w.want("quorum", ArgDeliveryLimit, 3)
 	w.want("other--q")
 	w.do(Declare, operatorPolicy("message-ttl", 7, "max-length", 0))
-	w.want("late", ArgMessageTTL, 2, ArgMaxLength, 0)
+	w.want("late", ArgMessageTTL, 2, "x-max-length", 0)
 	w.do(Delete, high)
-	w.want("late", ArgMessageTTL, 7, ArgMaxLength, 0)
+	w.want("late", ArgMessageTTL, 7, "x-max-length", 0)
 	w.do(Delete, operatorPolicy())
 	w.do(Declare, edited(low, func(p *Policy) { p.ApplyTo = "exchanges" }))
 	w.want("late")
@@ -102,7 +102,7 @@ func TestFixedSettingsHoldUntilAPolicyApplies(t *testing.T) {
 	w := newWorld(t)
 	w.do(SetPolicy, &Queue{Name: named("q"), Policy: table(ArgDeadLetterExchange, "old")})
 	w.do(Declare, policy("other", "^x", 0, "max-length", 1), operatorPolicy("max-length", 2), &Queue{Name: named("q")})
-	w.want("q", ArgDeadLetterExchange, "old", ArgMaxLength, 2)
+	w.want("q", ArgDeadLetterExchange, "old", "x-max-length", 2)
 	w.do(Delete, operatorPolicy())
 	w.want("q", ArgDeadLetterExchange, "old")
 	w.do(Declare, policy("p", "q", 0, "expires", 5))
@@ -140,8 +140,8 @@ func TestPolicyOfABuiltInExchange(t *testing.T) {
 func TestOverflowOfArgumentAndPolicy(t *testing.T) {
 	for kind, want := range map[string]string{classic: "drop-head", quorum: "reject-publish"} {
 		q := Queue{
-			Arguments: table(ArgQueueType, kind, ArgOverflow, "drop-head"),
-			Policy:    table(ArgOverflow, "reject-publish"),
+			Arguments: table(ArgQueueType, kind, "x-overflow", "drop-head"),
+			Policy:    table("x-overflow", "reject-publish"),
 		}
 		if topic, _ := q.Configs(); topic["queue.overflow"] != want {
 			t.Errorf("a %s queue has %v, want %s", kind, topic, want)

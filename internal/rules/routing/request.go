@@ -36,6 +36,9 @@ func (c Change) HasPolicies() bool {
 	return isPolicy || !applied.IsZero()
 }
 
+// HasSources says whether a change needs queueing.SourcesLevel.
+func (c Change) HasSources() bool { return WithoutAlterations(c.Entry) != c.Entry }
+
 // LacksPolicies says whether the result of an operation on a policy comes from a release without them.
 // Such a broker cannot decode the request, as the first node or as the controller.
 func LacksPolicies(err *amqp.Error) bool {

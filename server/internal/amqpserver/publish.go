@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/server/cluster"
 )
 
 var publishID = amqp.IDOf(&amqp.BasicPublish{})
@@ -159,16 +160,17 @@ func (ch *channel) forward(p *publishing) {
 		p.pending++
 		ch.publishInOrder(nil, func() { s.replies.add(p.Key, p) })
 	}
+	feature := image.Feature(cluster.FeatureQueue)
 	for _, queue := range p.route.Queues {
 		t := image.TopicsByName[c.resolve(queue).Topic()]
 		if t == nil {
 			continue
 		}
-		q, level := image.Routing.Queue(t.Name), ""
+		level := ""
 		if p.Properties.Has(amqp.Priority) {
-			level = p.PriorityIn(q, t.Configs)
+			level = p.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
 		}
-		copied := routing.WithTTL(routing.WithPriority(record, level), q.PolicyTTL())
+		copied := routing.WithTTL(routing.WithPriority(record, level), image.Routing.SenderTTL(t.Name, feature))
 		c.beginSending(p.bytes)
 		p.pending++
 		s.traffic.countCopy(p, t)

@@ -20,7 +20,8 @@ import (
 func (r *Rule) Things(q owned.Query, by owner.Owner, rights routing.Rights) (found owned.Things) {
 	for t := range r.things {
 		if q.Matches(&t) && (rights.MayCluster(kmsg.ACLOperationAlter) || isVisible(&t, rights)) {
-			t.Refusal, t.Entry = r.refuseAdoption(&t, by, rights), routing.WithoutApplied(t.Entry)
+			t.Refusal = r.refuseAdoption(&t, by, rights)
+			t.Entry = routing.WithoutAlterations(routing.WithoutApplied(t.Entry))
 			found = append(found, t)
 		}
 	}

@@ -87,7 +87,7 @@ func (l *DeadLetters) route(
 			dropped = ""
 		default:
 			to := image.Routing.Queue(t.Name)
-			in := terms{m.PriorityIn(to, t.Configs), to.PolicyTTL()}
+			in := terms{m.PriorityIn(to, t.Configs), image.Routing.SenderTTL(t.Name, image.Feature(cluster.FeatureQueue))}
 			if !m.Properties.Has(amqp.Priority) {
 				in.priority = ownPriority(letter)
 			}

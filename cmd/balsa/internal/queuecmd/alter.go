@@ -49,6 +49,8 @@ type settingFlags struct {
 func (c *alterCmd) Help() string {
 	return `Only the named settings change: all of them, or none. Workers keep running.
 The settings from --ttl on apply to all groups. An empty value restores the default.
+In a queue that AMQP has declared, a value overrides the argument and the policy, and an empty
+one lets them hold again. A value above the limit of an operator policy is refused.
 
 Examples:
   balsa queue alter jobs --visibility 5m --max-deliveries 10
@@ -126,6 +128,9 @@ func (c *alterCmd) print(std *cli.Streams, differences []queue.Difference) error
 func changeText(name string, d queue.Difference) string {
 	if d.Group != "" && d.Group != name {
 		d.Setting += " of group " + d.Group
+	}
+	if d.Have == d.Want {
+		return fmt.Sprintf("only the source of %s, which stays %s", d.Setting, d.Have)
 	}
 	return fmt.Sprintf("%s from %s to %s", d.Setting, d.Have, d.Want)
 }

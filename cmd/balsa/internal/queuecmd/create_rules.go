@@ -17,11 +17,10 @@ type waitingRules struct {
 }
 
 func (r *waitingRules) check() error {
-	modes := []string{"", queueing.DropHead, queueing.RejectPublish, queueing.RejectPublishDLX}
 	switch {
 	case r.MaxMessages != nil && *r.MaxMessages < 0, r.MaxBytes != nil && *r.MaxBytes < 0:
 		return cli.Usagef("", "--max-messages and --max-bytes must be at least 0")
-	case !slices.Contains(modes, r.Overflow):
+	case r.Overflow != "" && !slices.Contains(queueing.SettingOf("overflow").Choices, r.Overflow):
 		return cli.Usagef("", "--overflow %s: want drop-head, reject-publish or reject-publish-dlx", r.Overflow)
 	case r.Overflow != "" && r.MaxMessages == nil && r.MaxBytes == nil:
 		return cli.Usagef("", "--overflow is for --max-messages and --max-bytes")

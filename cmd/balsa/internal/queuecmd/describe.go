@@ -15,7 +15,9 @@ import (
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
+	"balsa/server/cluster"
 )
 
 type describeCmd struct {
@@ -26,8 +28,8 @@ type describeCmd struct {
 
 // Help is shown below the flags.
 func (c *describeCmd) Help() string {
-	return `Settings have the names of the flags of ` + "`balsa queue create`" + `. With --if-not-exists that
-command changes the settings of groups, and names the command for the others.`
+	return "Settings have the names of the flags of `balsa queue alter`. The source says where each value\n" +
+		"comes from."
 }
 
 // queueDescription is the output of the command.
@@ -67,11 +69,26 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		d.Stats[i] = queueStatsRow{Stats: stats[i], Activity: a}
 	}
 	if c.JSON() {
+		d.Settings = withConfigNames(d.Settings)
 		return cli.PrintJSON(std.Out, d)
 	}
 	d.AMQP.AmendVisibility(&d.Setup)
 	d.print(std.Out)
 	return nil
+}
+
+// withConfigNames lists the limits of length and the priorities that are set a second time, with the
+// names and values of their configs. Scripts for release 0.4 look for those.
+func withConfigNames(settings []queue.Setting) []queue.Setting {
+	for _, s := range settings {
+		if row := queueing.SettingOf(s.Name); row != nil && row.Level == cluster.RoutingLevel && !s.Default {
+			if s.Name = s.Config; s.Value == "unlimited" || s.Value == "none" {
+				s.Value = row.Default
+			}
+			settings = append(settings, s)
+		}
+	}
+	return settings
 }
 
 func (d *queueDescription) print(w io.Writer) {
@@ -145,11 +162,7 @@ func printSettings(w io.Writer, settings []queue.Setting) {
 	}
 	g := cli.NewGrid("setting", "value", "source", "meaning")
 	for _, s := range settings {
-		source := "set"
-		if s.Default {
-			source = "default"
-		}
-		g.Add(s.Name, s.Value, source, s.Help)
+		g.Add(s.Name, s.Value, operator.SourceOf(s), s.Help)
 	}
 	g.Print(w)
 }

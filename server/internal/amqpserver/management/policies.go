@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 )
 
@@ -23,8 +24,31 @@ func (r *request) listPolicies(operator bool) (any, *refusal) {
 	return r.list(rows)
 }
 
-// addPolicies adds the policies of a queue to its row, with the keys that have an effect.
-func addPolicies(row object, settings amqp.Table, applied routing.Applied) {
+// addSettings adds the arguments and the policies of a declared queue to its row. An altered setting has
+// the value that holds: in the definition, and in place of its argument.
+func (r *request) addSettings(row object, q *queue) {
+	d := q.declared
+	arguments, settings, applied := d.Arguments, d.Policy, d.Applied
+	for _, s := range d.Settings() {
+		configs := q.topic.Configs
+		if s.OfGroup {
+			configs = r.image.GroupConfigs[q.topic.Name]
+		}
+		holds := r.state.Origin(configs, d, s)
+		if holds.Source != queueing.FromAlter && holds.Value == holds.Unaltered {
+			continue
+		}
+		value, on := routing.ArgumentValue(s, holds.Value)
+		if _, declared := arguments.Get(s.Argument); declared && on {
+			arguments = arguments.With(s.Argument, value)
+		} else {
+			arguments = arguments.Without(s.Argument)
+		}
+		if settings = settings.Without(s.Argument); on {
+			settings = settings.With(s.Argument, value)
+		}
+	}
+	row["arguments"] = arguments
 	definition := amqp.Table{}
 	for _, f := range settings {
 		definition = definition.With(strings.TrimPrefix(f.Name, "x-"), f.Value)

@@ -178,10 +178,8 @@ func (r *request) describeQueue(c *census, q *queue) object {
 		"consumers": r.countConsumers(q),
 	}
 	if d := q.declared; d != nil {
-		row["durable"], row["auto_delete"], row["arguments"] = d.Durable, d.AutoDelete, d.Arguments
-	}
-	if d := q.declared; d != nil {
-		addPolicies(row, d.Policy, d.Applied)
+		row["durable"], row["auto_delete"] = d.Durable, d.AutoDelete
+		r.addSettings(row, q)
 	}
 	if q.stream {
 		row["type"] = "stream"

@@ -58,7 +58,7 @@ func (w *amqpWork) Create(c *Client) error {
 	jobs = jobs.With(routing.ArgQueueType, "quorum").With(routing.ArgDeliveryLimit, int64(-1)).
 		With(routing.ArgDeadLetterExchange, deadExchange).With(routing.ArgSingleActive, w.Has(plan.SingleActive))
 	if w.Has(plan.Bounded) {
-		backlog = backlog.With(routing.ArgMaxLength, int64(maxLength)).With(routing.ArgOverflow, queueing.RejectPublish)
+		backlog = backlog.With("x-max-length", int64(maxLength)).With("x-overflow", queueing.RejectPublish)
 	}
 	if w.Has(plan.Retries) {
 		dead = dead.With(routing.ArgMessageTTL, retryDelay.Milliseconds()).

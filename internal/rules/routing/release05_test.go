@@ -31,7 +31,12 @@ func TestTheLowestTTLHolds(t *testing.T) {
 		for _, own := range c.own {
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: queueing.TTLHeader, Value: []byte(own)})
 		}
-		if got := values(WithTTL(&r, c.queue.PolicyTTL())); !slices.Equal(got, c.want) {
+		var topology Topology
+		if c.queue != nil {
+			c.queue.Name = named("q")
+			topology = topology.Apply(Change{Entry: c.queue})
+		}
+		if got := values(WithTTL(&r, topology.SenderTTL("q", queueing.MarksLevel))); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 		if !slices.Equal(values(&r), c.own) {

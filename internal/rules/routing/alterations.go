@@ -1,0 +1,46 @@
+package routing
+
+import (
+	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
+)
+
+// Alteration returns the value that somebody has set in the config of a setting, if it is stored.
+func (q *Queue) Alteration(s *queueing.Setting) (_ string, ok bool) {
+	return amqp.Lookup[string](q.Altered, s.Config)
+}
+
+// WithAlteration returns the queue with a value for the config of a setting.
+func (q *Queue) WithAlteration(s *queueing.Setting, value string) *Queue {
+	return edited(q, func(q *Queue) { q.Altered = q.Altered.With(s.Config, queueing.Canonical(value)).Sorted() })
+}
+
+// WithoutAlteration returns the queue with a setting that follows its argument and policies again.
+func (q *Queue) WithoutAlteration(s *queueing.Setting) *Queue {
+	return edited(q, func(q *Queue) { q.Altered = q.Altered.Without(s.Config) })
+}
+
+// WithoutAlterations returns an entry in the form that release 0.5 can read.
+func WithoutAlterations(entry Entry) Entry {
+	if q, ok := entry.(*Queue); ok && len(q.Altered) > 0 {
+		return edited(q, func(q *Queue) { q.Altered = nil })
+	}
+	return entry
+}
+
+// IsAlteredIn says whether the configs of the queue's topic or group have an alteration that the queue
+// does not store. Below queueing.SourcesLevel, an alteration only changes the config.
+func (t Topology) IsAlteredIn(configs map[string]string, q *Queue, s *queueing.Setting) bool {
+	return s.ValueIn(configs) != t.ConfigValue(q, s)
+}
+
+// Origin returns the value that holds for a setting, by the configs of the queue's topic or group.
+func (t Topology) Origin(configs map[string]string, q *Queue, s *queueing.Setting) queueing.SettingOrigin {
+	o := queueing.SettingOrigin{Sourced: t.Effective(q, s), Unaltered: t.Effective(q.WithoutAlteration(s), s).Value}
+	have := s.ValueIn(configs)
+	onMessages := s.Form == queueing.TTL && o.ByPolicy() && Lower(o.Value, have)
+	if t.IsAlteredIn(configs, q, s) && !onMessages {
+		o.Sourced = queueing.Sourced{Value: have, Source: queueing.FromAlter}
+	}
+	return o
+}
