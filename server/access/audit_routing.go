@@ -32,6 +32,8 @@ func routingSubjects(ops routing.Operations) (subjects []string, administrative 
 			administrative = true
 		case *routing.Policy:
 			subject, administrative = e.String(), true
+		case *routing.QuorumDefault:
+			subject, administrative = e.String(), true
 		case *routing.Consumer:
 			subject = "consumer of " + e.Queue.AsQueue()
 		}

@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/bounds"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/internal/tagged"
 	"balsa/internal/wire"

@@ -74,15 +74,19 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 		return
 	}
 	var entries routing.Entries
-	withPolicies := len(protocol.BytesTag(tags, tagged.Topology)) > 0
+	asked := protocol.BytesTag(tags, tagged.Topology)
+	withPolicies := len(asked) > 0
 	for e := range b.Metadata.Image().Routing.All() {
-		if _, isPolicy := e.(*routing.Policy); isPolicy && !withPolicies {
+		if !withPolicies || asked[0] < routing.WithSources {
+			e = routing.For05(e)
+		}
+		if _, isPolicy := e.(*routing.Policy); e == nil || isPolicy && !withPolicies {
 			continue
 		} else if !withPolicies {
 			e = routing.WithoutApplied(e)
 		}
 		if routing.Visible(e, r.Rights) {
-			entries = append(entries, routing.WithoutAlterations(e))
+			entries = append(entries, e)
 		}
 	}
 	resp.UnknownTags.Set(tagged.Topology, wire.Append(nil, &entries))

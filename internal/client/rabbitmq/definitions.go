@@ -16,8 +16,8 @@ import (
 	"golang.org/x/text/transform"
 
 	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
 	"balsa/internal/human"
+	"balsa/internal/rules/routing"
 )
 
 // MaxBytes bounds a file of definitions. A queue with a binding takes about 300 bytes.

@@ -28,8 +28,11 @@ type Result struct {
 	LeftOut []string `json:"left_out"` // because they have no counterpart
 	Notes   []string `json:"notes"`
 	Failed  []string `json:"failed"`
+	Changed []string `json:"changed,omitempty"` // in definitions that the cluster had before
 	// MayPass is one of Failed whose cause may pass, or empty.
 	MayPass string `json:"-"`
+
+	added []string // the first of New
 }
 
 // batchSize is the number of operations in a request. Each may create a topic, within one timeout.
@@ -52,7 +55,7 @@ func (p *Plan) Import(ctx context.Context, c *operator.Cluster, queues *queue.Qu
 	if dryRun {
 		decide = simulation(before)
 	}
-	if err := p.carryOut(ctx, before, decide, r); err != nil {
+	if err := p.carryOut(ctx, &review{before, lengthsIn(c, queues)}, decide, r); err != nil {
 		return nil, fmt.Errorf("the import is incomplete, and can be repeated: %w", err)
 	}
 	return r, nil
@@ -61,12 +64,17 @@ func (p *Plan) Import(ctx context.Context, c *operator.Cluster, queues *queue.Qu
 // decider has a cluster, or its simulation, decide operations.
 type decider func(context.Context, routing.Operations) (routing.Results, error)
 
-func (p *Plan) carryOut(ctx context.Context, before routing.State, decide decider, r *Result) error {
-	refused, err := p.storePolicies(ctx, decide, r)
+func (p *Plan) carryOut(ctx context.Context, v *review, decide decider, r *Result) error {
+	before := v.State
+	if err := p.storeDefaults(ctx, before, decide, r); err != nil {
+		return err
+	}
+	refused, err := p.storePolicies(ctx, v, decide, r)
 	if err != nil {
 		return err
 	}
 	var ops routing.Operations
+	changes := map[routing.Entry]string{}
 	for _, e := range p.withBothEnds(before, r) {
 		// An entry keeps the arguments of a policy that the cluster has refused for itself.
 		fixed, reason := (&routing.State{Topology: refused}).WithPolicies(e)
@@ -75,8 +83,10 @@ func (p *Plan) carryOut(ctx context.Context, before routing.State, decide decide
 			r.fail(e, reason)
 		} else if err := wire.Decode(wire.Append(nil, &one), new(routing.Operations)); err != nil {
 			r.fail(e, amqp.Errorf(amqp.SyntaxError, "%v", err)) // it would fail its whole request
+		} else if c, reason := v.check(ctx, one[0]); reason != nil {
+			r.fail(e, reason)
 		} else {
-			ops = append(ops, one...)
+			ops, changes[one[0].Entry] = append(ops, one...), c.text
 		}
 	}
 	for batch := range slices.Chunk(ops, batchSize) {
@@ -85,7 +95,13 @@ func (p *Plan) carryOut(ctx context.Context, before routing.State, decide decide
 			return err
 		}
 		r.count(before, batch, results)
+		for i, op := range batch {
+			if results[i] == nil && changes[op.Entry] != "" {
+				r.Changed = append(r.Changed, changes[op.Entry])
+			}
+		}
 	}
+	r.noteAdded()
 	return nil
 }
 
@@ -195,23 +211,27 @@ func (r *Result) count(before routing.State, ops routing.Operations, results rou
 			r.Bindings++
 		}
 		if !existed {
-			r.New++
+			if r.New++; r.New <= maxNamed {
+				r.added = append(r.added, subjectOf(op.Entry))
+			}
 		}
 	}
 }
 
-func (r *Result) fail(entry routing.Entry, err *amqp.Error) {
-	subject, reason := "", err.Text
+func subjectOf(entry routing.Entry) string {
 	switch e := entry.(type) {
 	case *routing.Exchange:
-		subject = e.Name.AsExchange()
+		return e.Name.AsExchange()
 	case *routing.Queue:
-		subject = e.Name.AsQueue()
-	case *routing.Policy:
-		subject = e.String()
+		return e.Name.AsQueue()
 	case *routing.Binding:
-		subject = fmt.Sprintf("binding of '%s' to %s", e.Destination, e.Source.AsExchange())
+		return fmt.Sprintf("binding of '%s' to %s", e.Destination, e.Source.AsExchange())
 	}
+	return fmt.Sprint(entry)
+}
+
+func (r *Result) fail(entry routing.Entry, err *amqp.Error) {
+	subject, reason := subjectOf(entry), err.Text
 	if !strings.Contains(reason, subject) {
 		reason = subject + ": " + reason
 	}

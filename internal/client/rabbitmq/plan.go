@@ -15,9 +15,10 @@ import (
 
 // Plan has the part of some definitions that balsa can take, and names the rest.
 type Plan struct {
-	policies       []*routing.Policy // in policyOrder
-	entries        []routing.Entry   // the bindings come last
-	exported       bool              // RabbitMQ has written the file
+	policies       []*routing.Policy  // in policyOrder
+	entries        []routing.Entry    // the bindings come last
+	hosts          routing.Operations // set or delete default types
+	exported       bool               // RabbitMQ has written the file
 	leftOut, notes []string
 }
 
@@ -118,12 +119,19 @@ func (p *planner) addVHosts(d *definitions) {
 		d.VHosts = append(d.VHosts, vhost{Metadata: d.Metadata})
 	}
 	for _, v := range d.VHosts {
-		kind := cmp.Or(queueType(v.DefaultQueueType), queueType(v.Metadata.DefaultQueueType), classic)
-		if p.wants(&v.Name) && kind != classic {
-			p.defaults[v.Name] = kind
-			p.notes = append(p.notes, fmt.Sprintf("vhost '%s' has no default queue type here: "+
-				"later queues follow the rules of %s only with x-queue-type, and policies for that type "+
-				"miss the queues that are declared without it", v.Name, kind))
+		if !p.wants(&v.Name) {
+			continue
+		}
+		kind := cmp.Or(queueType(v.DefaultQueueType), queueType(v.Metadata.DefaultQueueType))
+		entry := &routing.QuorumDefault{Name: routing.Name{VHost: v.Name}}
+		switch p.defaults[v.Name] = kind; {
+		case kind == "", len(v.Name) > amqp.MaxShortString:
+		case kind == quorum:
+			p.hosts = append(p.hosts, routing.Operation{Verb: routing.Declare, Entry: entry})
+		case kind == classic:
+			p.hosts = append(p.hosts, routing.Operation{Verb: routing.Delete, Entry: entry})
+		default:
+			p.leaveOut("the default queue type %s of vhost '%s': later queues need x-queue-type", kind, v.Name)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func imported(p *Plan, refuse *amqp.Error) (after routing.Topology, r *Result, _
 		}
 		return results, err
 	}
-	err := p.carryOut(context.Background(), empty, decide, r)
+	err := p.carryOut(context.Background(), &review{State: empty}, decide, r)
 	return after, r, err
 }
 

@@ -48,18 +48,26 @@ func (p *planner) addPolicy(one *policy) error {
 // storePolicies stores the policies one by one, from the highest priority down, so that no queue ever
 // has a policy that another one outranks. It stops for a virtual host whose policy is refused, and
 // returns all policies of such hosts.
-func (p *Plan) storePolicies(ctx context.Context, decide decider, r *Result) (refused routing.Topology, _ error) {
+func (p *Plan) storePolicies(
+	ctx context.Context, v *review, decide decider, r *Result,
+) (refused routing.Topology, _ error) {
 	stopped := map[string]bool{}
 	for _, policy := range p.policies {
 		if stopped[policy.Name.VHost] {
 			continue
 		}
-		results, err := decide(ctx, routing.Operations{{Verb: routing.Declare, Entry: policy}})
+		op := routing.Operation{Verb: routing.Declare, Entry: policy}
+		c, reason := v.check(ctx, op)
+		if reason != nil {
+			r.fail(policy, reason)
+			continue
+		}
+		results, err := decide(ctx, routing.Operations{op})
 		if err != nil {
 			return refused, err
 		}
-		reason := results[0]
-		if reason == nil {
+		if reason = results[0]; reason == nil {
+			v.done(c, r)
 			r.Policies++
 			continue
 		}
@@ -84,6 +92,33 @@ func (p *Plan) storePolicies(ctx context.Context, decide decider, r *Result) (re
 		}
 	}
 	return refused, nil
+}
+
+// storeDefaults stores the default queue types that differ from the cluster's.
+func (p *Plan) storeDefaults(ctx context.Context, before routing.State, decide decider, r *Result) error {
+	for _, op := range p.hosts {
+		if before.Has(op.Entry) == (op.Verb == routing.Declare) {
+			continue
+		}
+		results, err := decide(ctx, routing.Operations{op})
+		if err != nil {
+			return err
+		}
+		switch reason := results[0]; {
+		case reason == nil && op.Verb == routing.Delete:
+			r.Changed = append(r.Changed, fmt.Sprintf("%s was quorum, and becomes classic", op.Entry))
+		case reason == nil:
+		case routing.LacksPolicies(reason) || reason.Code == amqp.AccessRefused:
+			if reason.Code != amqp.AccessRefused {
+				reason.Text = "it needs level 7 of queue.version"
+			}
+			r.Notes = append(r.Notes, fmt.Sprintf("%s does not hold for later queues, so those without "+
+				"x-queue-type miss the policies for quorum queues: %s", op.Entry, reason.Text))
+		default:
+			r.fail(op.Entry, reason)
+		}
+	}
+	return nil
 }
 
 // policyOrder puts ordinary policies first, and of each kind the one that outranks the others.

@@ -20,14 +20,6 @@ func (q *Queue) WithoutAlteration(s *queueing.Setting) *Queue {
 	return edited(q, func(q *Queue) { q.Altered = q.Altered.Without(s.Config) })
 }
 
-// WithoutAlterations returns an entry in the form that release 0.5 can read.
-func WithoutAlterations(entry Entry) Entry {
-	if q, ok := entry.(*Queue); ok && len(q.Altered) > 0 {
-		return edited(q, func(q *Queue) { q.Altered = nil })
-	}
-	return entry
-}
-
 // IsAlteredIn says whether the configs of the queue's topic or group have an alteration that the queue
 // does not store. Below queueing.SourcesLevel, an alteration only changes the config.
 func (t Topology) IsAlteredIn(configs map[string]string, q *Queue, s *queueing.Setting) bool {

@@ -33,6 +33,8 @@ func EntryFields(f *wire.Fields, e *Entry) {
 			*e = new(Consumer)
 		case policyKind:
 			*e = new(Policy)
+		case defaultKind:
+			*e = new(QuorumDefault)
 		default:
 			f.Fail(fmt.Errorf("unknown kind of entry %q", kind))
 			return

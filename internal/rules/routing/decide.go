@@ -77,6 +77,9 @@ type State struct {
 	HashesPrefixes bool
 	// Matching sums up the time that the operations of one request spend on patterns. It may be nil.
 	Matching *time.Duration
+	// slow is not nil while a policy is deleted, which must succeed on a busy machine too. Then only slow
+	// matches count for Matching, and their policies are the first that are not matched any more.
+	slow map[*Policy]bool
 }
 
 // Plan is the effect of an Operation.
@@ -86,7 +89,7 @@ type Plan struct {
 	// Governed are the queues that are new, or whose policies may have changed. The controller gives
 	// their topics and groups the configs that follow from After.
 	Governed []*Queue
-	After    Topology // with the Changes, if a queue is Governed
+	After    Topology // with the Changes
 }
 
 // Empty says whether the operation changes nothing.
@@ -122,6 +125,8 @@ func (s State) Decide(op Operation) (Plan, *amqp.Error) {
 		err = p.consumer(e)
 	case *Policy:
 		err = p.policy(e)
+	case *QuorumDefault:
+		err = p.quorumDefault(e)
 	}
 	p.After = p.Topology
 	return p.Plan, err
@@ -306,6 +311,7 @@ func (p *planner) queue(q *Queue) *amqp.Error {
 
 func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 	if p.Kind(q.Name.Topic()) == NoTopic && p.Verb != Verify {
+		q = p.withDefaultType(q)
 		if err := cmp.Or(q.check(), p.checkPrefix(q.Name)); err != nil {
 			return err
 		}

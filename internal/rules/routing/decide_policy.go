@@ -6,6 +6,7 @@ import "balsa/internal/amqp"
 func (p *planner) policy(changed *Policy) *amqp.Error {
 	if p.Verb.deletes() {
 		p.remove(changed)
+		p.slow = map[*Policy]bool{}
 	} else if p.Verb != Declare {
 		return failed("%s can only be set or deleted", changed)
 	} else if err := changed.Check(); err != nil {
@@ -121,20 +122,17 @@ func fixedSettings(entry Entry) amqp.Table {
 // WithPolicies returns an entry with the arguments of the policies that apply to it.
 func (s *State) WithPolicies(entry Entry) (Entry, *amqp.Error) {
 	name, kind, _, _ := governed(entry)
-	var ordinary, operators *Policy
-	for p := range below[*Policy](s.Topology, newKey(policyKind, name.VHost)) {
-		best := &ordinary
-		if p.Operator {
-			best = &operators
-		}
-		if kind == "" || !p.outranks(*best) {
-			continue
-		}
-		if matches, err := s.matches(p, kind, name.Name); err != nil {
-			return nil, err
-		} else if matches {
-			*best = p
-		}
+	if kind == "" {
+		return entry, nil
+	}
+	candidates := s.candidates(name)
+	ordinary, err := s.firstMatch(entry, candidates, false)
+	if err != nil {
+		return nil, err
+	}
+	operators, err := s.firstMatch(entry, candidates, true)
+	if err != nil {
+		return nil, err
 	}
 	settings, applied := fixedSettings(entry), Applied{}
 	if ordinary != nil {
@@ -146,6 +144,36 @@ func (s *State) WithPolicies(entry Entry) (Entry, *amqp.Error) {
 		settings, applied.OperatorPolicy = withOperators(settings, operators.arguments(kind)), operators.Name.Name
 	}
 	return withSettings(entry, settings, applied), nil
+}
+
+// firstMatch returns the policy of one kind that applies to an entry, or nil. A deletion must not fail
+// because of another policy. If that one's pattern is too slow, the entry keeps it or gets none.
+func (s *State) firstMatch(entry Entry, candidates []*Policy, operator bool) (*Policy, *amqp.Error) {
+	name, kind, _, applied := governed(entry)
+	current := applied.Policy
+	if operator {
+		current = applied.OperatorPolicy
+	}
+	for _, p := range candidates {
+		if p.Operator != operator {
+			continue
+		}
+		switch matches, err := s.matches(p, kind, name.Name); {
+		case err != nil && s.slow == nil:
+			return nil, err
+		case matches, err != nil && p.Name.Name == current:
+			return p, nil
+		case err != nil:
+			return nil, nil
+		}
+	}
+	return nil, nil
+}
+
+// PolicyOf returns the arguments that policies have given to the stored form of a queue or an exchange.
+func (t Topology) PolicyOf(entry Entry) amqp.Table {
+	_, _, settings, _ := governed(at[Entry](t, entry.key()))
+	return settings
 }
 
 // putNew stores a queue or an exchange as a client has sent it, with its policies.

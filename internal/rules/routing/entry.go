@@ -9,8 +9,8 @@ import (
 	"balsa/server/acl"
 )
 
-// Entry is an *Exchange, a *Queue, a *Binding, a *Consumer or a *Policy. An entry in a Topology never
-// changes.
+// Entry is an *Exchange, a *Queue, a *Binding, a *Consumer, a *Policy or a *QuorumDefault. An entry in a
+// Topology never changes.
 type Entry interface {
 	wire.Message
 	key() key
@@ -107,13 +107,15 @@ func (b *Binding) Target() Name { return b.Source.Sibling(b.Destination) }
 // with its length. So the key of a name is a prefix of just the keys that belong to that name.
 type key []byte
 
-// The kinds of keys. The first five are stored in a Change.
+// The kinds of keys. The first six are stored in a Change.
 const (
 	exchangeKind   = 'e'
 	queueKind      = 'q'
 	bindingKind    = 'b'
 	consumerKind   = 'c'
 	policyKind     = 'p'
+	defaultKind    = 'd'
+	indexKind      = 'P' // the index of each host's policies
 	toExchangeKind = 'E' // the index of bindings by destination
 	toTopicKind    = 'T' // likewise
 	hostKind       = 'h' // the virtual hosts in use

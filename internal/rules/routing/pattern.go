@@ -1,7 +1,6 @@
 package routing
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -18,6 +17,8 @@ const (
 	matchTimeout = 200 * time.Millisecond
 	// maxMatching bounds all matches of one request.
 	maxMatching = time.Second
+	// slowMatch is many times what a sound pattern needs for the longest name.
+	slowMatch = 500 * time.Microsecond
 	// compiledRatio estimates the memory of a compiled pattern, for each of its bytes.
 	compiledRatio = 256
 )
@@ -25,10 +26,14 @@ const (
 // lazyPattern is compiled at its first use.
 type lazyPattern struct {
 	compiled func() (*regexp2.Regexp, error)
+	required func() [][]string // see requiredTexts
 }
 
 func newPattern(text string) *lazyPattern {
-	return &lazyPattern{sync.OnceValues(func() (*regexp2.Regexp, error) { return compilePattern(text) })}
+	return &lazyPattern{
+		compiled: sync.OnceValues(func() (*regexp2.Regexp, error) { return compilePattern(text) }),
+		required: sync.OnceValue(func() [][]string { return requiredTexts(text) }),
+	}
 }
 
 func compilePattern(text string) (*regexp2.Regexp, error) {
@@ -51,20 +56,36 @@ func (s *State) matches(p *Policy, kind, name string) (bool, *amqp.Error) {
 	if s.Matching == nil {
 		s.Matching = new(time.Duration)
 	}
-	if *s.Matching > maxMatching {
+	if *s.Matching > maxMatching && (s.slow == nil || s.slow[p] || *s.Matching > 2*maxMatching) {
 		return false, failed("the policies of vhost '%s' take more than %v to match: simplify their patterns",
 			p.Name.VHost, maxMatching)
 	}
-	defer func(start time.Time) { *s.Matching += time.Since(start) }(time.Now())
-	compiled, err := p.pattern.compiled()
-	found := false
-	if err == nil {
-		if found, err = compiled.MatchString(name); errors.Is(err, regexp2.ErrMatchTimeout) {
-			found, err = compiled.MatchString(name) // the process may have been paused
-		}
+	found, took, err := p.pattern.match(name)
+	if s.slow == nil || took > slowMatch {
+		*s.Matching += took
+	}
+	if s.slow != nil && took > slowMatch {
+		s.slow[p] = true
 	}
 	if err != nil {
 		return false, failed("cannot match '%s' with %s: %v; simplify its pattern", name, p, err)
 	}
 	return found, nil
+}
+
+// match also returns the time that the pattern needs. It repeats a slow match, because the process may
+// have been paused.
+func (l *lazyPattern) match(name string) (found bool, took time.Duration, err error) {
+	compiled, err := l.compiled()
+	if err != nil {
+		return false, 0, err
+	}
+	for range 2 {
+		start := time.Now()
+		found, err = compiled.MatchString(name)
+		if took = time.Since(start); err == nil && took <= slowMatch {
+			break
+		}
+	}
+	return found, took, err
 }

@@ -228,6 +228,7 @@ func TestRefusedPolicies(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
+	w.do(Declare, policy("p", "q", 0))
 	w.Matching = new(maxMatching + time.Nanosecond)
 	if _, err := w.Decide(Operation{Entry: &Queue{Name: named("q")}}); err == nil {
 		t.Error("a request has matched beyond its time")

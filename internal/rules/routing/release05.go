@@ -38,3 +38,16 @@ func WithTTL(r *kgo.Record, ms int64) *kgo.Record {
 	next.Headers = append(next.Headers, kgo.RecordHeader{Key: queueing.TTLHeader, Value: value})
 	return &next
 }
+
+// For05 returns an entry without the sources of settings that release 0.5 cannot read, or nil.
+func For05(entry Entry) Entry {
+	switch e := entry.(type) {
+	case *QuorumDefault:
+		return nil
+	case *Queue:
+		if len(e.Altered) > 0 {
+			return edited(e, func(q *Queue) { q.Altered = nil })
+		}
+	}
+	return entry
+}

@@ -37,7 +37,7 @@ func (c Change) HasPolicies() bool {
 }
 
 // HasSources says whether a change needs queueing.SourcesLevel.
-func (c Change) HasSources() bool { return WithoutAlterations(c.Entry) != c.Entry }
+func (c Change) HasSources() bool { return For05(c.Entry) != c.Entry }
 
 // LacksPolicies says whether the result of an operation on a policy comes from a release without them.
 // Such a broker cannot decode the request, as the first node or as the controller.
@@ -141,11 +141,14 @@ func Failure(err error) *amqp.Error {
 	return amqp.Errorf(amqp.InternalError, "%v", err)
 }
 
+// WithSources is the value of tagged.Topology with which a client asks for the entries of
+// queueing.SourcesLevel too.
+const WithSources = 2
+
 // Describe returns the part of a cluster's topology that the user may see.
 func Describe(ctx context.Context, send Send) (t Topology, _ error) {
 	var entries Entries
-	withPolicies := []byte{1}
-	if err := describeCluster(ctx, send, tagged.Topology, withPolicies, &entries); err != nil {
+	if err := describeCluster(ctx, send, tagged.Topology, []byte{WithSources}, &entries); err != nil {
 		return t, err
 	}
 	for _, e := range entries {

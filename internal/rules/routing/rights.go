@@ -90,6 +90,12 @@ func (s State) Authorize(op Operation, user Rights, by Owner) (Operation, *amqp.
 	if p, ok := op.Entry.(*Policy); ok {
 		return op, s.authorizePolicy(p, op.Verb, user)
 	}
+	if d, ok := op.Entry.(*QuorumDefault); ok {
+		if reason := s.lacksForPolicy(&Policy{Name: d.Name}, op.Verb, user.Need); reason != "" {
+			return op, amqp.Errorf(amqp.AccessRefused, "access to %s refused: %s", d, reason)
+		}
+		return op, nil
+	}
 	needed, exists := neededFor(op), s.Has(op.Entry)
 	switch e := op.Entry.(type) {
 	case *Exchange:
@@ -211,6 +217,8 @@ func Visible(entry Entry, user Rights) bool {
 		return sees(e.Source) && sees(e.Target())
 	case *Consumer:
 		return sees(e.Queue)
+	case *QuorumDefault:
+		return Visible(&Policy{Name: e.Name}, user)
 	case *Policy:
 		seesAll := sees(e.Name.Sibling("")) &&
 			user.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, e.Name.TopicPrefix()+acl.Wildcard)

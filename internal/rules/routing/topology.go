@@ -31,13 +31,19 @@ func (t Topology) Apply(c Change) Topology {
 		c.Entry = edited(p, func(p *Policy) { p.pattern = newPattern(p.Pattern) })
 	}
 	txn, keys := t.tree.Txn(), []key{c.Entry.key()}
+	growth := 0
 	if old, ok := txn.Get(keys[0]); ok {
+		growth--
 		addSize(txn, old.(Entry), -1)
 		countInHost(txn, old.(Entry), -1)
 	}
 	if !c.Removed {
+		growth++
 		addSize(txn, c.Entry, 1)
 		countInHost(txn, c.Entry, 1)
+	}
+	if p, ok := c.Entry.(*Policy); ok {
+		renewIndex(txn, p, growth)
 	}
 	if b, ok := c.Entry.(*Binding); ok {
 		keys = append(keys, append(b.targetKey(), keys[0]...))
@@ -124,10 +130,10 @@ func (t Topology) hasBelow(prefix key) bool {
 	return false
 }
 
-// All yields all entries: exchanges, queues, bindings, consumers and policies, each in a fixed order.
+// All yields all entries, in a fixed order: exchanges, queues, bindings, consumers, policies and defaults.
 func (t Topology) All() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
-		for _, kind := range []byte{exchangeKind, queueKind, bindingKind, consumerKind, policyKind} {
+		for _, kind := range []byte{exchangeKind, queueKind, bindingKind, consumerKind, policyKind, defaultKind} {
 			for e := range below[Entry](t, key{kind}) {
 				if !yield(e) {
 					return

@@ -68,6 +68,8 @@ func (s State) ResolveEntry(entry Entry) Entry {
 		return edited(e, func(c *Consumer) { c.Queue = n })
 	case *Policy:
 		return edited(e, func(p *Policy) { p.Name = n })
+	case *QuorumDefault:
+		return &QuorumDefault{n, e.Owner}
 	}
 	return entry
 }
@@ -84,6 +86,8 @@ func nameOf(entry Entry) Name {
 	case *Consumer:
 		return e.Queue
 	case *Policy:
+		return e.Name
+	case *QuorumDefault:
 		return e.Name
 	}
 	return Name{}

@@ -17,7 +17,9 @@ func TestPrefixCoversOnlyItsVHost(t *testing.T) {
 	w := newWorld(t)
 	w.HashesPrefixes = true
 	r := rand.New(rand.NewPCG(1, 2))
-	random := func() string { return pick(r, 4, "", "a", "-", "--", "_", "/", ".", "ж", "я", strings.Repeat("a", 113)) }
+	random := func() string {
+		return pick(r, 4, "", "a", "-", "--", "_", "/", ".", "ж", "я", strings.Repeat("a", 113))
+	}
 	hosts := []string{"shop", "shop--eu", "shop-", "/shop", "_shop", "склад", "касса"}
 	for range 300 {
 		hosts = append(hosts, random())

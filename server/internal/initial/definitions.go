@@ -63,6 +63,9 @@ func LoadDefinitions(ctx context.Context, plan *rabbitmq.Plan, c Config, tried f
 func report(c Config, r *rabbitmq.Result) {
 	c.Logger.Info("loaded the AMQP definitions",
 		"exchanges", r.Exchanges, "queues", r.Queues, "bindings", r.Bindings, "policies", r.Policies, "new", r.New)
+	for _, text := range r.Changed {
+		c.Logger.Warn("the file of AMQP definitions has changed the cluster", "change", text)
+	}
 	for _, text := range r.LeftOut {
 		c.Logger.Warn("left out a part of the AMQP definitions", "part", text)
 	}

@@ -32,8 +32,9 @@ The export of a single virtual host goes to --vhost, or else to the one that it 
 rabbitmqctl does not export internal exchanges; the management UI does.
 
 The command creates exchanges, queues, bindings and policies. It names everything that it leaves out,
-such as the temporary queues of connected clients. It can be repeated: it deletes nothing, and replaces
-policies of the same name. The exit code is 1 if the cluster refuses something.`
+such as the temporary queues of connected clients. It can be repeated: it deletes nothing, and says which
+policies it replaces. It refuses one that could make a queue discard the messages that it has. The exit
+code is 1 if something is refused.`
 }
 
 // Run imports the file.
@@ -91,6 +92,7 @@ func printResult(std *cli.Streams, r *rabbitmq.Result) {
 			fmt.Fprintf(std.Out, "%s: %s\n", label, line)
 		}
 	}
+	printEach("changed", r.Changed)
 	printEach("left out", r.LeftOut)
 	printEach("note", r.Notes)
 	printEach("failed", r.Failed)
