@@ -15,7 +15,7 @@ func (b Batch) WithHeaders(limit int64, edit func([]RecordHeader) []RecordHeader
 		rec.Headers = edit(rec.Headers)
 		out = appendRecord(out, rec, rec.Timestamp-h.BaseTimestamp, int32(rec.Offset-h.BaseOffset))
 		if int64(len(out)-HeaderLen) > limit {
-			return nil, fmt.Errorf("%w: with their new headers, the records have more than %d bytes", ErrTooLarge, limit)
+			return nil, fmt.Errorf("%w: with the new headers, it has more than %d bytes", ErrTooLarge, limit)
 		}
 	}
 	if r.err != nil {

@@ -44,15 +44,14 @@ func (img *Image) followPolicies(
 	}
 	next := q
 	for _, s := range q.Settings() {
-		if s.Form == queueing.TTL { // no policy changes its config
-			continue
-		}
 		res := img.resourceOf(q, s)
-		if _, stored := old.Alteration(s); !stored && before.IsAlteredIn(res.set, old, s) {
+		if _, stored := old.Alteration(s); !stored && s.Form != queueing.TTL && before.IsAlteredIn(res.set, old, s) {
 			old, next = old.WithAlteration(s, s.ValueIn(res.set)), next.WithAlteration(s, s.ValueIn(res.set))
 		}
-		// Release 0.5 let an alteration exceed an operator policy. It holds until the ceiling changes.
-		if value := after.ConfigValue(next, s); value != before.ConfigValue(old, s) {
+		// Only a new result is written, because earlier releases have left configs that differ from it.
+		value := after.ConfigValue(next, s)
+		importEnds := s.Form == queueing.TTL && old.HasImportedTTL(res.set) && !next.HasImportedTTL(res.set)
+		if value != before.ConfigValue(old, s) || importEnds {
 			configs := map[string]string{}
 			maps.Copy(configs, res.set)
 			s.Store(configs, value)

@@ -17,7 +17,8 @@ type rule struct {
 	// covers lists the flags, configs and headers of the rule, for TestComplete.
 	covers      string
 	spec        queue.Spec
-	deadLetters bool // the queue has a dead-letter queue
+	deadLetters bool   // the queue has a dead-letter queue
+	policy      fields // if set, AMQP declares the queue, and this policy takes the place of spec
 	play        func(*cell)
 	// exempt returns the reason why a cell cannot apply, or "". It may be nil.
 	exempt func(*cell) string
@@ -84,6 +85,8 @@ func rules() []rule {
 			name: "filter", covers: "create--filter send--header share.filter",
 			spec: queue.Spec{Filter: `{"colour": ["red"], "$key": [{"prefix": "main"}]}`}, play: filter,
 		},
+		{name: "policy-ttl", policy: fields{"message-ttl": moment.Milliseconds()}, deadLetters: true, play: queueTTL},
+		{name: "policy-length", policy: fields{"max-length": int64(2)}, deadLetters: true, play: dropHead},
 		length("drop-head", "messages", dropHead),
 		length("reject-publish", "messages", rejectPublish(false)),
 		length("reject-publish-dlx", "messages", rejectPublish(true)),

@@ -52,7 +52,11 @@ func TestRules(t *testing.T) {
 				c.client, c.name, c.slots = nodes[c.in.kind == tick].connect(t), fmt.Sprint("q", i), slots
 				spec := c.rule.spec
 				spec.Name, spec.Partitions, spec.NoDeadLetters = c.name, c.partitions, !c.rule.deadLetters
-				c.create(spec)
+				if c.rule.policy == nil {
+					c.create(spec)
+				} else {
+					c.declareWithPolicy()
+				}
 				c.rule.play(&c)
 			})
 		})

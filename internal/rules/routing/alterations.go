@@ -30,7 +30,7 @@ func (t Topology) IsAlteredIn(configs map[string]string, q *Queue, s *queueing.S
 func (t Topology) Origin(configs map[string]string, q *Queue, s *queueing.Setting) queueing.SettingOrigin {
 	o := queueing.SettingOrigin{Sourced: t.Effective(q, s), Unaltered: t.Effective(q.WithoutAlteration(s), s).Value}
 	have := s.ValueIn(configs)
-	onMessages := s.Form == queueing.TTL && o.ByPolicy() && Lower(o.Value, have)
+	onMessages := s.Form == queueing.TTL && (o.ByPolicy() && Lower(o.Value, have) || q.HasImportedTTL(configs))
 	if t.IsAlteredIn(configs, q, s) && !onMessages {
 		o.Sourced = queueing.Sourced{Value: have, Source: queueing.FromAlter}
 	}

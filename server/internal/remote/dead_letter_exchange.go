@@ -86,8 +86,8 @@ func (l *DeadLetters) route(
 			l.warnOfDrop(q, "they would circle for ever through "+queue)
 			dropped = ""
 		default:
-			to := image.Routing.Queue(t.Name)
-			in := terms{m.PriorityIn(to, t.Configs), image.Routing.SenderTTL(t.Name, image.Feature(cluster.FeatureQueue))}
+			to, level := image.Routing.Queue(t.Name), image.Feature(cluster.FeatureQueue)
+			in := terms{m.PriorityIn(to, t.Configs), image.Routing.SenderTTL(t.Name, level)}
 			if !m.Properties.Has(amqp.Priority) {
 				in.priority = ownPriority(letter)
 			}

@@ -101,11 +101,27 @@ func (c *policySetCmd) Run(ctx context.Context, std *cli.Streams) error {
 		})]
 		fmt.Fprintf(std.Out, "%s %s: it applies to %s and %s\n", verb, p,
 			human.Plural(d.Queues, "queue"), human.Plural(d.Exchanges, "exchange"))
+		warnOfAlterations(std, p, plan.Governed)
 		if ignored := slices.Concat(d.Ignored.Missed, d.Ignored.Harmless); len(ignored) > 0 {
 			cli.Warnf(std, "no effect in balsa: %s", strings.Join(ignored, ", "))
 		}
 		return nil
 	})
+}
+
+// warnOfAlterations names the first queue in which an alteration overrides a key of a policy.
+func warnOfAlterations(std *cli.Streams, p *routing.Policy, queues []*routing.Queue) {
+	for _, q := range queues {
+		for _, s := range q.Settings() {
+			_, altered := q.Alteration(s)
+			_, has := p.Definition.Get(s.PolicyKey())
+			if has && altered && !p.Operator && q.Applied.Policy == p.Name.Name {
+				cli.Warnf(std, "%s does not hold where %s was altered, as in %s: `balsa queue describe` shows the "+
+					"source of each value", s.PolicyKey(), s.Config, q.Name.AsQueue())
+				return
+			}
+		}
+	}
 }
 
 type policyListCmd struct {
