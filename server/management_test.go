@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/protocol/queue"
 	"balsa/server/config"
 	"balsa/test/harness/amqpclient"
 )
@@ -99,6 +100,12 @@ func TestManagementAPI(t *testing.T) {
 	api.want("GET policies/%2F?columns=name,definition", 200, `[{"definition":{"max-length":9},"name":"short"}]`)
 	api.want("GET queues/%2F/jobs.b?columns=policy,effective_policy_definition", 200,
 		`{"effective_policy_definition":{"max-length":9},"policy":"short"}`)
+	altered := queue.Settings{Topic: map[string]string{"queue.max.messages": "20"}}
+	if err := queue.New(nodes[0].Client(nodes[0].self())).Configure(t.Context(), "jobs.b", altered); err != nil {
+		t.Fatal(err)
+	}
+	api.want("GET queues/%2F/jobs.b?columns=effective_policy_definition", 200,
+		`{"effective_policy_definition":{"max-length":20}}`)
 	api.want("GET health/checks/alarms", 200, `{"status":"ok"}`)
 	api.want("GET aliveness-test/%2F", 200, `{"status":"ok"}`)
 	api.want("GET health/checks/port-listener/1", 503, `"status":"failed"`)

@@ -16,8 +16,8 @@ import (
 	"balsa/server/config"
 )
 
-// declared is a cluster with the declared queue q. Each decision passes through a snapshot.
-type declared struct {
+// oneQueue is a cluster with the declared queue q. Each decision passes through a snapshot.
+type oneQueue struct {
 	*testing.T
 
 	decider *Decider
@@ -26,9 +26,9 @@ type declared struct {
 
 var queueName = routing.Name{VHost: "/", Name: "q"}
 
-func declare(t *testing.T, level int16, arguments amqp.Table) *declared {
+func declare(t *testing.T, level int16, arguments amqp.Table) *oneQueue {
 	settings := config.Default()
-	d := &declared{
+	d := &oneQueue{
 		t, NewDecider(&settings, func(raft.NodeID) bool { return true }, rand.New(rand.NewPCG(1, 2))),
 		NewImage().Apply(1, []Record{FeatureSet{Name: FeatureQueue, Level: level}}),
 	}
@@ -36,7 +36,7 @@ func declare(t *testing.T, level int16, arguments amqp.Table) *declared {
 	return d
 }
 
-func (d *declared) send(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+func (d *oneQueue) send(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	decision, err := d.decider.Decide(d.image, req)
 	if err == nil {
 		d.image, err = RestoreImage(d.image.Apply(d.image.Version+1, decision.Records).Snapshot())
@@ -44,7 +44,7 @@ func (d *declared) send(_ context.Context, req kmsg.Request) (kmsg.Response, err
 	return decision.Response, err
 }
 
-func (d *declared) do(verb routing.Verb, e routing.Entry) {
+func (d *oneQueue) do(verb routing.Verb, e routing.Entry) {
 	d.Helper()
 	results, err := routing.Do(d.Context(), d.send, routing.Operation{Verb: verb, Entry: e})
 	if err != nil || results[0] != nil {
@@ -53,7 +53,7 @@ func (d *declared) do(verb routing.Verb, e routing.Entry) {
 }
 
 // policy sets a policy with one key, or deletes it if the value is negative.
-func (d *declared) policy(operator bool, key string, value int64) {
+func (d *oneQueue) policy(operator bool, key string, value int64) {
 	d.Helper()
 	verb := routing.Declare
 	if value < 0 {
@@ -66,7 +66,7 @@ func (d *declared) policy(operator bool, key string, value int64) {
 
 // alter sets configs, given as NAME=VALUE, in one request. It deletes those without a value, and
 // returns the refusals.
-func (d *declared) alter(configs ...string) (refusals string) {
+func (d *oneQueue) alter(configs ...string) (refusals string) {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "q"},
@@ -96,7 +96,7 @@ func (d *declared) alter(configs ...string) (refusals string) {
 }
 
 // want checks the value of a setting's config, and the value that holds with its source.
-func (d *declared) want(flag, want string) {
+func (d *oneQueue) want(flag, want string) {
 	d.Helper()
 	q, s := d.image.Routing.Queue("q"), queueing.SettingOf(flag)
 	configs := d.image.resourceOf(q, s).set

@@ -59,7 +59,7 @@ func TestPolicyCanAlwaysBeDeleted(t *testing.T) {
 	w.Matching = new(maxMatching + 1)
 	w.do(Delete, all)
 	w.want("q", "x-max-length", 1)
-	w.want(hard) // the limit of a policy that may be outranked must not delete messages
+	w.want(named(hard).Topic()) // a policy that may be outranked must not delete messages
 }
 
 func TestDefaultQueueType(t *testing.T) {
