@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"balsa/internal/amqp"
-	"balsa/protocol/queue"
+	queues "balsa/protocol/queue"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 )
@@ -64,13 +64,13 @@ func TestSettingsOfRelease05(t *testing.T) {
 }
 
 // setting returns a setting of a queue, as a command describes it.
-func (u *upgrade) setting(balsa func(...string) string, name, flag string) queue.Setting {
-	var setup queue.Setup
+func (u *upgrade) setting(balsa func(...string) string, name, flag string) queues.Setting {
+	var setup queues.Setup
 	u.Must(json.Unmarshal([]byte(balsa("queue", "describe", name, "-o", "json")), &setup))
 	for _, s := range append(setup.Settings, setup.Groups[0].Settings...) {
 		if s.Name == flag {
 			return s
 		}
 	}
-	return queue.Setting{}
+	return queues.Setting{}
 }
