@@ -7,6 +7,7 @@ import (
 
 	"balsa/server/admin"
 	"balsa/server/internal/amqpserver/management"
+	"balsa/server/internal/resources"
 )
 
 // openManagement creates RabbitMQ's management API, and opens its sockets if it has an address.
@@ -20,10 +21,9 @@ func (s *Server) openManagement() error {
 		Version: func() string { return s.Version }, Image: s.Image, Resolver: s.resolver, Peers: s.peers,
 		Alive:  s.leaders.Alive,
 		Recent: s.leaders.Contact.Recent, Trusted: s.trustsPeers(),
-		Node: func() management.Node { return s.managedNode(started) }, Depths: s.managedDepths,
+		Node: func() management.Node { return s.managedNode(started) }, States: s.queueStates,
 		Connections: s.frontEnds.amqp.Connections, Traffic: s.frontEnds.amqp.Traffic,
-		PublishRate: s.lastHour.LatestRate,
-		Identify:    gate.Identify, Rights: s.frontEnds.amqp.Rights, Audit: s.guard.audit,
+		Identify: gate.Identify, Rights: s.frontEnds.amqp.Rights, Audit: s.guard.audit,
 	})
 	if s.config.AMQPManagementListen == "" {
 		return nil
@@ -43,6 +43,7 @@ func (s *Server) openManagement() error {
 func (s *Server) managedNode(started time.Time) management.Node {
 	address, _ := netip.ParseAddrPort(s.AMQPAddr())
 	n := management.Node{UptimeMillis: time.Since(started).Milliseconds(), AMQPPort: int32(address.Port())}
+	n.Memory = resources.UsedMemory()
 	if serving := s.checkServing(); serving.Status != admin.OK {
 		n.Fault = serving.Reason
 	}
@@ -56,36 +57,4 @@ func (s *Server) managedNode(started time.Time) management.Node {
 		n.Alarm = "the disk " + s.diskCondition().Predicate()
 	}
 	return n
-}
-
-// maxManagedCounting keeps a census within the timeout of its peer service: see maxCounting.
-const maxManagedCounting = 400 * time.Millisecond
-
-// managedDepths implements management.Config.Depths. It counts the groups that are named like a topic.
-func (s *Server) managedDepths(topics map[string]bool) (all []management.Depth) {
-	began := time.Now()
-	for _, p := range s.manager.Partitions() {
-		l := p.Leadership()
-		if !topics[p.Topic] || l.Leader != s.node || !l.Ready {
-			continue
-		}
-		start, end, _ := p.Offsets()
-		one := management.Depth{
-			TopicPartition: p.TopicPartition(), Epoch: int32(l.Epoch), Start: int64(start), End: int64(end),
-		}
-		for _, d := range p.Delivery().Depths() {
-			if !topics[d.Group] {
-				continue
-			}
-			if d.Waiting > 0 && time.Since(began) < maxManagedCounting {
-				countUnread(p, &d)
-			}
-			group := management.GroupDepth{Group: d.Group, Ready: d.Waiting, Unacked: d.InFlight}
-			one.Groups = append(one.Groups, group)
-		}
-		if p.Leadership() == l { // otherwise Depths may be empty although there are groups
-			all = append(all, one)
-		}
-	}
-	return all
 }

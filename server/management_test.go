@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/internal/timers"
 	"balsa/protocol/queue"
 	"balsa/server/config"
 	"balsa/test/harness/amqpclient"
@@ -115,14 +116,22 @@ func TestManagementAPI(t *testing.T) {
 		api.want("GET queues?"+bad, 400, "bad_request")
 	}
 
+	api.want("GET overview?columns=product_name,rabbitmq_version", 200,
+		`{"product_name":"balsa","rabbitmq_version":"4.2.0+balsa"}`)
+	api.want("GET nodes/balsa@2/memory", 200, `"total":{"allocated":`)
+	api.want("GET federation-links", 200, `[]`)
+
 	worker.createOn("lonely", 3)
 	stopLast()
+	for nodes[0].leaders.Alive(3) && timers.Sleep(t.Context(), timers.RetryPause) {
+	}
+	worker.Do(&amqp.QueueDeclare{Queue: "a b/c", Passive: true}) // waits for a leader
 	api.want("GET queues/%2F/lonely", 503, "no leader")
 	api.want("GET queues/%2F?page=1&use_regex=true&name=.", 503, "no leader")
 	api.want("GET queues?columns=name,state,messages", 200, `,{"name":"lonely","state":"down"}`)
-	api.want("GET queues?columns=message_stats.ack&page=1&page_size=1", 200, `"items":[{}]`)
-	api.want("GET overview?columns=queue_totals,message_stats,object_totals.connections", 200,
-		`{"message_stats":{},"queue_totals":{}}`)
+	api.want("GET queues?columns=message_stats.ack&page=1&page_size=1", 200, `"items":[{"message_stats":{"ack":0}}]`)
+	api.want("GET overview?columns=queue_totals,message_stats.ack,message_stats.publish,object_totals.connections", 200,
+		`{"message_stats":{"publish":5},"object_totals":{"connections":1},"queue_totals":{}}`)
 	api.want("GET health/checks/alarms", 503, "node 3 does not answer")
 	api.want("GET health/checks/local-alarms", 200, `{"status":"ok"}`)
 	api.want("GET nodes/balsa@3", 200, `{"name":"balsa@3","running":false,"type":"disc"}`)

@@ -22,6 +22,7 @@ import (
 	"balsa/server/internal/health"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
+	"balsa/server/internal/queuestate"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
 	"balsa/server/partition"
@@ -188,6 +189,10 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	s.host.SetRepairer(s.manager)
 	s.peers.HandleEncoded(partition.CleanedService, s.manager.ServeCleaned)
 	s.remote = remote.Serve(reach, s.manager, s.coordinator)
+	s.queueStates = queuestate.New(queuestate.Config{
+		Peers: s.peers, Resolver: s.resolver, Partitions: s.manager, Leader: reach.Leader, Alive: reach.Alive,
+		Shares: s.remote.ShareStates, Extents: s.remote.Extents.All,
+	})
 	return nil
 }
 

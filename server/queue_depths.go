@@ -1,10 +1,19 @@
 package server
 
 import (
+	"context"
+	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/internal/keylimit"
+	"balsa/internal/timers"
+	"balsa/protocol/queue"
+	"balsa/server/access"
 	"balsa/server/delivery"
+	"balsa/server/internal/queuestate"
 	"balsa/server/metrics"
 	"balsa/server/partition"
 )
@@ -15,7 +24,7 @@ const maxCounting = 3 * time.Second
 
 // queueDepths adds up the share groups of the partitions that this node leads.
 func (s *Server) queueDepths() metrics.Queues {
-	sums, began := depthSums{at: map[[2]string]int{}}, time.Now()
+	sums, deadline := depthSums{at: map[[2]string]int{}}, time.Now().Add(maxCounting)
 	// A topic gets a number only where it has a leader. Otherwise 0 would stand for unknown.
 	letters, sources := map[string]int64{}, s.resolver.DeadLetterSources(s.Image())
 	for _, p := range s.manager.Partitions() {
@@ -24,10 +33,7 @@ func (s *Server) queueDepths() metrics.Queues {
 		}
 		start, end, _ := p.Offsets()
 		undone := int64(end - start)
-		for _, d := range p.Delivery().Depths() {
-			if d.Waiting > 0 && time.Since(began) < maxCounting {
-				countUnread(p, &d)
-			}
+		for _, d := range p.Delivery().CountDepths("", true, deadline) {
 			sums.add(p, &d)
 			if d.Group == p.Topic { // redrives read dead letters as this group
 				undone = d.Waiting + d.InFlight + d.Delayed
@@ -42,15 +48,6 @@ func (s *Server) queueDepths() metrics.Queues {
 		misplaced[topic] = m.Total()
 	}
 	return metrics.Queues{Depths: sums.depths, DeadLetters: letters, Misplaced: misplaced}
-}
-
-// countUnread corrects a depth for the records that the group has not read: they may be delayed,
-// unwanted or duplicates. It uses the counts of `balsa queue stats`.
-func countUnread(p *partition.Partition, d *delivery.Depth) {
-	if n, err := p.Delivery().Progress(d.Group, 0); err == nil {
-		d.Waiting, d.InFlight, d.Delayed = max(n.Lag-n.InFlight-n.Delayed, 0), n.InFlight, n.Delayed
-		d.DeadLettering = n.DeadLettering
-	}
 }
 
 // depthSums has a depth for each topic and group.
@@ -88,4 +85,27 @@ func (s *depthSums) add(p *partition.Partition, d *delivery.Depth) {
 	if t, ok := p.Delivery().DueSince(d.Group); ok && (sum.Oldest.IsZero() || t.Before(sum.Oldest)) {
 		sum.Oldest = t
 	}
+}
+
+// sqsLength implements sqs.Config.Length.
+func (s *Server) sqsLength(
+	ctx context.Context, by access.Caller, name string,
+) (ready, inFlight, delayed int64, _ error) {
+	image, rights := s.Image(), s.frontEnds.amqp.Rights(by)
+	t := image.TopicsByName[name]
+	if t == nil {
+		return 0, 0, 0, &queue.NotFoundError{Queue: name}
+	}
+	options := queuestate.Options{Confirm: queuestate.ConfirmOwn, Sees: func(topic string) bool {
+		return rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
+	}}
+	var q queuestate.Queue
+	timers.FollowLeader(ctx, maxCounting, func() bool {
+		q = s.queueStates.Ask(ctx, image, options, t)[0]
+		return !q.Known
+	})
+	if !q.Known {
+		return 0, 0, 0, fmt.Errorf("count the messages of queue %s: %w", name, kerr.LeaderNotAvailable)
+	}
+	return q.Ready, q.InFlight, q.Delayed, nil
 }

@@ -27,6 +27,7 @@ import (
 	"balsa/server/internal/initial"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
+	"balsa/server/internal/queuestate"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
 	"balsa/server/internal/scheduler"
@@ -71,6 +72,7 @@ type Server struct {
 	producerIDs *controller.ProducerIDs
 	markers     *remote.Markers
 	remote      remote.Services
+	queueStates *queuestate.Service
 	scheduler   *scheduler.Scheduler
 	lastHour    *history.Node
 

@@ -47,6 +47,7 @@ func (s *Server) openSQS() error {
 	c := sqs.Config{
 		Queues:        queues,
 		Topic:         topics.find,
+		Length:        s.sqsLength,
 		Receiving:     s.sqsWorker(new(access.Cache)),
 		Isolation:     s.leaders.Contact,
 		Forward:       s.forwardSQS,

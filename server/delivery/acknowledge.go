@@ -70,6 +70,7 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 		return nil, fmt.Errorf("%w: %w", kerr.InvalidRequest, err)
 	}
 	delete(s.inherited, a.Member)
+	e.activity.noteRequest(a.Member)
 	if change.Empty() {
 		// The member repeats its acknowledgements. The first ones may still be in flight, and fail.
 		return s.decisionsInFlight(), nil

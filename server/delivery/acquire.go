@@ -100,10 +100,16 @@ func (d *Delivery) Wait(ctx context.Context) (Records, error) {
 func (e *Engine) Acquire(args AcquireArgs) (*Delivery, error) {
 	e.mu.Lock()
 	e.noteFetch(args.Group)
+	e.activity.noteRequest(args.Member)
 	s, err := e.update(args.Group)
 	if err != nil || !e.Log.HasSpace() {
 		e.mu.Unlock()
 		return nil, err
+	}
+	if s.config.Reserved && !args.Leased {
+		e.wakeNextFetch(s) // this fetch may have been woken in place of the consumer's
+		e.mu.Unlock()
+		return nil, nil
 	}
 	if args.Abandons {
 		e.releaseAbandoned(s, args.Member)

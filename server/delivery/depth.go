@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"time"
+
 	"balsa/log"
 	"balsa/server/share"
 )
@@ -21,7 +23,27 @@ type Depth struct {
 
 // Depths returns the depth of each share group. It reads no records, so it costs little. It returns
 // nothing unless this replica leads.
-func (e *Engine) Depths() []Depth {
+func (e *Engine) Depths() []Depth { return e.depths("", true) }
+
+// CountDepths returns the depth of one group. If there is no such group and orAll is set, it returns
+// the depths of all groups. Records that a group has not read yet may be delayed, expired or filtered
+// out, so it reads them, as Progress does. After the deadline they all count as waiting.
+func (e *Engine) CountDepths(group string, orAll bool, deadline time.Time) []Depth {
+	depths := e.depths(group, orAll)
+	for i := range depths {
+		d := &depths[i]
+		if d.Waiting+d.Delayed == 0 || time.Now().After(deadline) {
+			continue
+		}
+		if n, err := e.Progress(d.Group, 0); err == nil {
+			d.Waiting, d.InFlight, d.Delayed = max(n.Lag-n.InFlight-n.Delayed, 0), n.InFlight, n.Delayed
+			d.DeadLettering = n.DeadLettering
+		}
+	}
+	return depths
+}
+
+func (e *Engine) depths(only string, orAll bool) []Depth {
 	if _, err := e.Log.Leadership(); err != nil {
 		return nil
 	}
@@ -29,8 +51,14 @@ func (e *Engine) Depths() []Depth {
 	r := &e.replicated
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	depths := make([]Depth, 0, len(r.groups))
-	for group, s := range r.groups {
+	groups := r.groups
+	if s := groups[only]; s != nil {
+		groups = groupStates{only: s}
+	} else if !orAll {
+		return nil
+	}
+	depths := make([]Depth, 0, len(groups))
+	for group, s := range groups {
 		d := depthOf(group, s, end)
 		d.Finished, d.Epoch = r.finished[group], s.Epoch()
 		depths = append(depths, d)

@@ -68,14 +68,16 @@ type Config struct {
 type GroupConfig struct {
 	// Policy has the settings that package share needs. The Engine sets DeadLetters.
 	Policy           share.Policy
-	ReadCommitted    bool             // share.isolation.level is read_committed
-	DeadLetterTopic  string           // errors.deadletterqueue.topic.name; empty: none
-	DeadLetterCopies bool             // errors.deadletterqueue.copy.record.enable
-	Filter           string           // share.filter.TOPIC: a policy of package filter; empty: the group wants all records
-	Fair             bool             // share.fair
-	Paused           bool             // share.paused: the group gets no records
-	Limits           *keylimit.Limits // nil: keys have none
-	Queue            queueing.Rules   // of the topic
+	ReadCommitted    bool   // share.isolation.level is read_committed
+	DeadLetterTopic  string // errors.deadletterqueue.topic.name; empty: none
+	DeadLetterCopies bool   // errors.deadletterqueue.copy.record.enable
+	Filter           string // share.filter.TOPIC: a policy of package filter; empty: the group wants all records
+	Fair             bool   // share.fair
+	Paused           bool   // share.paused: the group gets no records
+	// Reserved says that one consumer has the group to itself. Only leased members get records.
+	Reserved bool
+	Limits   *keylimit.Limits // nil: keys have none
+	Queue    queueing.Rules   // of the topic
 	// Verdict has the rights of the group's owners, for whom the broker acts.
 	Verdict owner.Verdict
 }
@@ -92,6 +94,7 @@ type Engine struct {
 	jumps        clockJumps
 	open         openBatches
 	ttls         ttlMark
+	activity     Activity
 	urgentSeen   atomic.Int64                // when a record with high priority last waited, in ms since 1970
 	warnings     throttle.LogLines[struct{}] // see checkHeaders
 	bounds       func(lanes.Rules) lanes.Bounds
@@ -123,6 +126,7 @@ func New(life context.Context, c Config) *Engine {
 		partitions: map[string]*sharePartition{}, requests: map[string]stateRequest{},
 	}
 	e.replicated.updates, e.open.node = map[string]int64{}, &c.Turns.openBytes
+	e.activity.engine = e
 	e.Restore(Snapshot{})
 	return e
 }
@@ -178,6 +182,7 @@ func (e *Engine) checkTerm() error {
 	if term != e.term {
 		e.dropAll()
 		e.term, e.admitted, e.admittedEnd = term, nil, 0
+		e.activity.use.Note() // an earlier leader may have had clients until now
 	}
 	return nil
 }
@@ -210,6 +215,7 @@ func (e *Engine) update(group string) (*sharePartition, error) {
 	if err != nil {
 		return nil, err
 	}
+	e.activity.noteUse(s)
 	now := e.Now()
 	if start := e.Log.LogStart(); s.leader.Start() < start {
 		if c := s.leader.AdvanceStart(start); s.index != nil {

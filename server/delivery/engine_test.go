@@ -169,7 +169,7 @@ func TestLeaderAgreesWithReplicas(t *testing.T) {
 				}
 			}
 			for _, from := range []int{0, last} {
-				replica := New(t.Context(), Config{Log: f.log})
+				replica := New(t.Context(), Config{Log: f.log, Now: f.clock})
 				for i, e := range f.log.entries[from:] {
 					replica.Apply(log.Index(i), e.encode())
 				}

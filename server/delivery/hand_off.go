@@ -84,7 +84,7 @@ func (e *Engine) handTo(
 		return false // another partition hands over records, which may take a round of replication
 	}
 	defer o.mu.Unlock()
-	if !o.accepts(len(b)) {
+	if s.config.Reserved && !o.args.Leased || !o.accepts(len(b)) {
 		return false
 	}
 	d := e.acquireProposed(s, &o.args, next, len(b))

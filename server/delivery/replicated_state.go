@@ -39,6 +39,7 @@ func (e *Engine) Apply(index log.Index, payload []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.countFinished(&decided)
+	e.activity.count(&decided, r.groups[decided.group])
 	r.apply(&decided, e.Log.LogStart())
 	r.countUpdate(&decided, len(payload))
 }

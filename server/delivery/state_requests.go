@@ -53,6 +53,7 @@ func (e *Engine) changeState(ctx context.Context, request *entry) error {
 	if err := p.Wait(ctx); err != nil {
 		return err
 	}
+	e.activity.use.Note() // a worker is about to begin
 	e.waiting.wakeAll(request.group)
 	return nil
 }

@@ -113,14 +113,20 @@ func (o *offer) accepts(bytes int) bool {
 }
 
 // Watch makes the partition wake f when it may have records for a share group. Call it before
-// Acquire, so that f misses no records in between.
+// Acquire, so that f misses no records in between. Nothing wakes f while the group is reserved.
 func (e *Engine) Watch(f *WaitingFetch, group string) {
-	e.waiting.add(group, e.GroupConfig(group).ReadCommitted, f)
+	if c := e.GroupConfig(group); !c.Reserved {
+		e.waiting.add(group, c.ReadCommitted, f)
+	}
 }
 
 // Unwatch ends Watch. done means that the fetch will not try to acquire records again. If it leaves
 // some, Unwatch wakes another fetch of the group.
 func (e *Engine) Unwatch(f *WaitingFetch, group string, done bool) {
+	if f.waker == nil { // a standing fetch may have had no consumer for long
+		e.activity.use.Note()
+		e.activity.polled.Note()
+	}
 	e.waiting.remove(group, f)
 	if !done || e.waiting.count(group) == 0 {
 		return

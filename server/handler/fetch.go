@@ -277,6 +277,7 @@ func (f *fetching) fetchFrom(img *cluster.Image, p *sessionPartition, r *fetched
 		CurrentLeaderEpoch: log.Epoch(p.currentLeaderEpoch),
 		LastFetchedEpoch:   log.Epoch(p.lastFetchedEpoch),
 		ReadCommitted:      f.committed(),
+		Waits:              f.req.MaxWaitMillis > 0,
 		Follower:           f.rackAware(),
 	}
 	preferred := f.preferredReplica(img, t, p.partition, r.replica, args.Offset)

@@ -20,6 +20,7 @@ type FetchArgs struct {
 	LastFetchedEpoch   log.Epoch // -1: no divergence check
 	ReadCommitted      bool
 	Follower           bool // a follower may answer, too (KIP-392)
+	Waits              bool // the client is ready to wait for records, so it is a consumer: see Idle
 }
 
 // Fetched is the result of a Fetch. The caller releases Slice.
@@ -47,6 +48,9 @@ func (p *Partition) Fetch(a FetchArgs) (Fetched, error) {
 	l, following, err := p.reader(a)
 	if err != nil {
 		return Fetched{HighWatermark: -1, LastStableOffset: -1, LogStartOffset: -1, DivergingEpoch: -1}, err
+	}
+	if a.Waits {
+		p.fetched.Note()
 	}
 	hw := p.highWatermark()
 	stable := min(p.lastStableOffset(), hw)

@@ -63,6 +63,7 @@ func (m *machine) Apply(entries []raft.Entry) {
 			hw = e.Header.NextOffset()
 			bytes += int64(e.Header.Length)
 			m.applyBatch(e, hw)
+			m.p.countPublished(&e.Header)
 		case batch.KindGap:
 			hw = max(hw, e.Header.NextOffset())
 			m.reclaim.To = 0 // the gap may hide a lower limit; a later entry sets the present one

@@ -18,6 +18,7 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/delivery"
+	"balsa/server/internal/flow"
 )
 
 // Partition is a local replica of a partition. All methods are safe for concurrent use.
@@ -52,6 +53,7 @@ type Partition struct {
 	cache    *cache.Cache                    // reads them; nil: this node has no archive
 	eviction eviction
 	waiters  waiters
+	fetched  flow.Use         // by a consumer
 	delivery *delivery.Engine // delivers records to share groups
 
 	life context.Context //nolint:containedctx // it is the partition's own, and ends when the replica closes

@@ -6,6 +6,7 @@ import (
 
 	"balsa/log"
 	"balsa/server/delivery"
+	"balsa/server/internal/flow"
 )
 
 // Waiter wakes a parked fetch when the partitions that it watches have new records. One Waiter can
@@ -16,6 +17,7 @@ type Waiter struct {
 	resting   atomic.Bool  // nobody waits; see Reset
 	minBytes  int64        // of NewWaiter
 	missing   atomic.Int64 // minBytes less the bytes that were committed meanwhile
+	use       flow.Use     // at each Reset
 
 	shareOnce sync.Once
 	share     *delivery.WaitingFetch // of the deprecated methods for share groups; set by shareOnce
@@ -40,6 +42,7 @@ func NewWaiter(minBytes int64, readCommitted bool) *Waiter {
 func (w *Waiter) Reset(minBytes int64, readCommitted bool) {
 	w.committed.Store(readCommitted)
 	w.missing.Store(minBytes)
+	w.use.Note()
 	w.resting.Store(minBytes <= 0)
 	select {
 	case <-w.c:

@@ -53,8 +53,11 @@ const (
 	Recover      = 44 // plans or carries out a recovery from a lost majority
 	RecoveryStep = 45 // takes one step of it
 
-	Traffic = 46 // reads the counts of a broker's AMQP clients by exchange and by queue
-	Census  = 47 // reads a broker's state and the lengths of its queues, for RabbitMQ's management API
+	Traffic = 46 // reads the counts of a broker's AMQP clients by exchange and by stream
+	Census  = 47 // reads a broker's state and its clients, for RabbitMQ's management API
+
+	QueueStates = 48 // asks the leader of some partitions for their lengths, rates and last use
+	Renewal     = 49 // tells the controller that a queue with x-expires was declared again
 
 	Credit = 50 // gives a partition's leader the credit of a consumer
 	Push   = 51 // pushes records to a consumer's broker
@@ -125,6 +128,9 @@ var services = [...]rules{
 	Traffic: {"Traffic", time.Second, small, liveProcess},
 	Census:  {"Census", time.Second, lists, liveProcess},
 
+	QueueStates: {"QueueStates", 2 * time.Second, lists, callersMetadata},
+	Renewal:     {"Renewal", 3 * time.Second, small, liveProcess | metadataLeader},
+
 	Credit: {"Credit", 10 * time.Second, lists, liveProcess},
 	Push:   {"Push", 30 * time.Second, whole, liveProcess},
 	Lease:  {"Lease", 2 * time.Second, small, liveProcess},
@@ -142,7 +148,7 @@ func MayRelay(number uint8) bool {
 	switch number % enveloped {
 	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
 		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders, Traffic, Census,
-		Credit, Push, Lease, Accept:
+		QueueStates, Renewal, Credit, Push, Lease, Accept:
 		return true
 	}
 	return false

@@ -50,6 +50,9 @@ type Config struct {
 	Queues func(access.Caller) Queues
 	// Topic finds the topic of a queue in this node's metadata; ok is false if there is none.
 	Topic func(ctx context.Context, name string) (t Topic, ok bool)
+	// Length counts the messages of a queue for a caller that may describe it. If it is nil, they are
+	// counted with Queues, which knows only the group with the queue's name.
+	Length func(ctx context.Context, caller access.Caller, name string) (ready, inFlight, delayed int64, _ error)
 	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
 	Isolation kafkaerr.Isolation
 	// Forward may let another node answer a request, and reports whether it has. It may be nil.

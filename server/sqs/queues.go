@@ -242,6 +242,11 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 
 // count adds the numbers of messages to the attributes, with those of subscriptions.
 func (c *call) count(ctx context.Context, name string, settings queue.Settings, attributes map[string]string) error {
+	if c.config.Length != nil {
+		ready, inFlight, delayed, err := c.config.Length(ctx, c.caller, name)
+		addCounts(attributes, ready, inFlight, delayed)
+		return err
+	}
 	groups, err := c.queues.Describe(ctx, name)
 	if kafkaerr.IsDenied(err) {
 		return c.countStored(ctx, name, attributes)
@@ -263,7 +268,12 @@ func (c *call) count(ctx context.Context, name string, settings queue.Settings, 
 			waiting += max(0, state.Lag)
 		}
 	}
-	attributes[attrVisible] = strconv.FormatInt(max(0, waiting-inFlight-delayed), 10)
-	attributes[attrNotVisible], attributes[attrDelayed] = strconv.FormatInt(inFlight, 10), strconv.FormatInt(delayed, 10)
+	addCounts(attributes, max(0, waiting-inFlight-delayed), inFlight, delayed)
 	return nil
+}
+
+func addCounts(attributes map[string]string, ready, inFlight, delayed int64) {
+	for name, n := range map[string]int64{attrVisible: ready, attrNotVisible: inFlight, attrDelayed: delayed} {
+		attributes[name] = strconv.FormatInt(n, 10)
+	}
 }

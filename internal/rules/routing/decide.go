@@ -26,7 +26,7 @@ const (
 	// SetPolicy is Declare, and also replaces the field Policy of an existing exchange or queue. That
 	// holds until a stored policy applies.
 	SetPolicy
-	// Use restarts the time of x-expires. Only brokers may send it.
+	// Use restarts the time of x-expires, while a node of release 0.5 runs. Only brokers may send it.
 	Use
 	// Expire deletes a temporary queue, unless it was used or declared anew since the entry was read.
 	// Only brokers may send it.
@@ -36,6 +36,8 @@ const (
 	// Restore gives a topic that came from a backup the declaration that it had there. Its configs came
 	// with it, so they change only as far as the policies have.
 	Restore
+	// Leave is Delete for a consumer whose auto-delete queue must stay. It needs queueing.SourcesLevel.
+	Leave
 )
 
 // Lose is Delete for a consumer whose client has not left, as when its node has failed. A durable auto-delete
@@ -422,13 +424,10 @@ func (p *planner) unbind(b *Binding) {
 func (p *planner) consumer(c *Consumer) *amqp.Error {
 	topic := c.Queue.Topic()
 	q := p.Queue(topic)
-	if p.Verb.deletes() {
-		switch {
-		case !p.remove(c) || q == nil || p.InUse(topic):
-		case q.AutoDelete && (p.Verb != Lose || !q.Durable):
+	if p.Verb == Leave || p.Verb.deletes() {
+		stays := q == nil || !q.AutoDelete || p.Verb == Leave || p.Verb == Lose && q.Durable
+		if p.remove(c) && !stays && !p.InUse(topic) {
 			p.removeQueue(topic)
-		default:
-			p.use(q)
 		}
 		return nil
 	}

@@ -66,19 +66,12 @@ func (p *planner) follow(entry Entry, changed *Policy) *amqp.Error {
 	return err
 }
 
-// putGoverned stores an entry with new arguments from policies. If they make an existing queue expire,
-// that counts as a use. Otherwise it would get the extra time of a queue that is still being declared.
+// putGoverned stores an entry with new arguments from policies.
 func (p *planner) putGoverned(next Entry) {
-	if q, ok := next.(*Queue); ok {
-		defer func() { p.Governed = append(p.Governed, p.Queue(q.Name.Topic())) }()
-	}
-	if q, ok := next.(*Queue); ok && q.Expires() > 0 {
-		if before := p.Queue(q.Name.Topic()); before != nil && before.Expires() == 0 {
-			p.use(q)
-			return
-		}
-	}
 	p.put(next)
+	if q, ok := next.(*Queue); ok {
+		p.Governed = append(p.Governed, p.Queue(q.Name.Topic()))
+	}
 }
 
 // governed returns the fields that a queue and an exchange have for policies.
@@ -180,7 +173,7 @@ func (t Topology) PolicyOf(entry Entry) amqp.Table {
 func (p *planner) putNew(entry Entry) *amqp.Error {
 	next, err := p.WithPolicies(WithoutApplied(entry))
 	if err == nil {
-		p.putGoverned(next)
+		p.put(next)
 	}
 	return err
 }

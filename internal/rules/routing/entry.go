@@ -73,8 +73,7 @@ type Queue struct {
 	// Altered has the values that somebody has set in the configs of Settings, as strings by config.
 	Altered amqp.Table
 	Owner   Owner // for the dead-letter exchange
-	// Used is the version of the metadata at the last use that x-expires counts. It is 0 until a
-	// client has finished declaring the queue, or a later policy makes it expire.
+	// Used is the version of the metadata at the last Use. Only release 0.5 needs it.
 	Used uint64
 }
 

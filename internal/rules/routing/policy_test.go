@@ -110,19 +110,6 @@ func TestFixedSettingsHoldUntilAPolicyApplies(t *testing.T) {
 	w.want("q", ArgExpires, 5)
 }
 
-func TestLaterExpiresCountsAsAUse(t *testing.T) {
-	w := newWorld(t)
-	w.Version = 7
-	w.do(Declare, &Queue{Name: named("idle")}, &Queue{Name: named("imported")},
-		policy("p", "idle|new", 0, "expires", 5), &Queue{Name: named("new")})
-	w.do(SetPolicy, &Queue{Name: named("imported"), Policy: table(ArgExpires, 5)})
-	for name, want := range map[string]uint64{"idle": 7, "imported": 7, "new": 0} {
-		if got := w.Queue(name).Used; got != want {
-			t.Errorf("%s was used at version %d, want %d", name, got, want)
-		}
-	}
-}
-
 func TestPolicyOfABuiltInExchange(t *testing.T) {
 	w, p := newWorld(t), policy("p", `^amq\.topic$`, 0, ArgAlternate, "rest")
 	w.do(Declare, p)

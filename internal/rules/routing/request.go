@@ -61,7 +61,7 @@ func (o *Operations) Fields(f *wire.Fields) {
 	}
 	for i := range *o {
 		op := &(*o)[i]
-		if wire.Byte(f, &op.Verb); op.Verb > Restore {
+		if wire.Byte(f, &op.Verb); op.Verb > Leave {
 			f.Fail(fmt.Errorf("unknown verb %d", op.Verb))
 		}
 		EntryFields(f, &op.Entry)
@@ -90,7 +90,7 @@ func (e *Entries) Fields(f *wire.Fields) {
 func (op Operation) ForBrokers() bool {
 	q, isQueue := op.Entry.(*Queue)
 	_, isConsumer := op.Entry.(*Consumer)
-	return op.Verb == Use || op.Verb == Expire || isConsumer || op.Connection != Holder{} ||
+	return op.Verb == Use || op.Verb == Expire || op.Verb == Leave || isConsumer || op.Connection != Holder{} ||
 		isQueue && q.IsExclusive() && op.Verb != Adopt
 }
 

@@ -239,6 +239,14 @@ func (t Topology) Oldest(topic string) (oldest *Consumer) {
 	return oldest
 }
 
+// Reserved says whether one consumer has a queue to itself: an exclusive one, or the single active one.
+func (t Topology) Reserved(topic string) bool {
+	for c := range t.ConsumersOf(topic) { // an exclusive consumer would be the only one
+		return c.Exclusive || t.Queue(topic).SingleActive()
+	}
+	return false
+}
+
 // Disown returns the changes that mark deleted users wherever they are owners.
 func (t Topology) Disown(deleted map[acl.Principal]bool) (changes []Change) {
 	mark := func(o Owner) Owner {

@@ -14,7 +14,7 @@ const RatePeriod = 5 * time.Second
 // Count counts messages. Each node counts from its start, so a restart lowers Total.
 type Count struct {
 	Total  int64
-	Recent int64 // in the last complete RatePeriod
+	Recent int64 // in the RatePeriod before this second
 }
 
 // Rate returns the messages per second.

@@ -10,6 +10,7 @@ import (
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/server/cluster"
+	"balsa/server/internal/flow"
 	"balsa/server/internal/push"
 )
 
@@ -61,6 +62,9 @@ func (ch *channel) consume(m *amqp.BasicConsume) *amqp.Error {
 	sub := &consumer{
 		reader: reader{channel: ch, queue: name}, tag: tag, noAck: m.NoAck, credit: credit{limit: ch.prefetch},
 		entry: routing.Consumer{Queue: name, ID: s.newHolder(), Exclusive: m.Exclusive}, unanswered: !m.NoWait,
+	}
+	if m.NoAck {
+		sub.kind = flow.DeliveredNoAck
 	}
 	if err := sub.readArguments(m.Arguments); err != nil {
 		return err

@@ -61,7 +61,6 @@ func (c *consumer) Deliver(from *push.Session, messages []push.Message) (taken i
 		if !c.noAck {
 			d.consumer = c
 		}
-		ch.server.traffic.countDelivery(d, true, c.noAck)
 		content := contentOf(m, c.queue, rules.quorum)
 		conn.sendContent(ch.number, &amqp.BasicDeliver{
 			Consumer: c.tag, Tag: ch.track(d, c.noAck), Redelivered: m.Lock.DeliveryCount > 1,

@@ -1,98 +1,227 @@
 package amqpserver
 
 import (
-	"cmp"
 	"context"
-	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 	"balsa/protocol/queue"
+	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/queuestate"
+	"balsa/server/peer"
 )
 
-// answerTime is the time that a client gets between the commit of a use and its next step.
-const answerTime = time.Second
+// The controller deletes a queue with x-expires. It knows the queue's AMQP consumers and declarations.
+// The leaders of its partitions know all other use, and the controller asks them when its own time has
+// passed. Each doubt postpones the deletion. See docs/internals/adr/0047-queue-state.md.
 
-// lifetime returns how long after its last stored use a queue with x-expires is deleted.
-func lifetime(q *routing.Queue) time.Duration {
-	if q.Used == 0 {
-		return q.Expires() + queue.DefaultPatience
-	}
-	return q.Expires() + useInterval(q) + answerTime
+const (
+	expiryInterval = 500 * time.Millisecond
+	// answerTime is added to x-expires. It covers a client's way from an answer to its next step.
+	answerTime = time.Second
+	// maxExpiryGap is the longest time between two rounds of a process that was not paused.
+	maxExpiryGap = 5 * time.Second
+	// maxPostponement is the time that clients get to come back after a pause or a failure.
+	maxPostponement = time.Minute
+)
+
+// expiry has the controller's times. Safe for concurrent use.
+type expiry struct {
+	mu       sync.Mutex // guards the fields below
+	topology routing.Topology
+	queues   map[string]*expiring // by topic; those of topology with x-expires
+	ran      time.Time            // when a round last ran
 }
 
-// useInterval is how often a node stores that a queue with x-expires is used.
-func useInterval(q *routing.Queue) time.Duration { return min(q.Expires()/4, time.Minute) }
-
-// use restarts the time of a queue's x-expires.
-func (s *Server) use(name routing.Name) *amqp.Error {
-	state, topic, now := s.state(), name.Topic(), time.Now()
-	q := state.Queue(topic)
-	if q.Expires() == 0 || state.InUse(topic) {
-		return nil
-	}
-	if next, ok := s.uses.Load(topic); ok && q.Used != 0 && now.Before(next.(time.Time)) {
-		return nil
-	}
-	err := s.do(nil, routing.Operation{Verb: routing.Use, Entry: q})
-	if err == nil {
-		s.uses.Store(topic, now.Add(useInterval(q)))
-	}
-	return err
+// expiring is a queue with x-expires.
+type expiring struct {
+	entry   *routing.Queue
+	topic   cluster.TopicID
+	since   time.Time     // it may have been used until then
+	deleted chan struct{} // closed when the deletion has ended; nil: none is under way
 }
 
-// expireQueues deletes the queues whose x-expires has passed, while this node is the controller.
+// lifetime returns for how long a queue must be unused.
+func lifetime(q *routing.Queue) time.Duration { return q.Expires() + answerTime }
+
+// postpone delays the deletion, because clients may have failed to reach the queue until now.
+func (q *expiring) postpone(now time.Time) {
+	q.noteUse(now.Add(-max(lifetime(q.entry)-maxPostponement, 0)))
+}
+
+func (q *expiring) noteUse(at time.Time) {
+	if at.After(q.since) {
+		q.since = at
+	}
+}
+
+// expireQueues deletes the queues whose x-expires has passed, until ctx ends.
 func (s *Server) expireQueues(ctx context.Context) {
-	unused := map[*routing.Queue]time.Time{} // each use replaces the entry
-	timers.Every(ctx, time.Second/2, func() {
-		l, _ := s.Machine.WatchLeadership()
-		image, before, now := s.Machine.Image(), unused, time.Now()
-		unused = map[*routing.Queue]time.Time{}
-		var ops []routing.Operation
-		for q := range image.Routing.Queues() {
-			if !l.Ready || int32(l.Leader) != s.Process.Node || q.Expires() == 0 || image.Routing.InUse(q.Name.Topic()) {
-				continue
-			}
-			if unused[q] = cmp.Or(before[q], now); now.Sub(unused[q]) >= lifetime(q) {
-				ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q})
-			}
+	var old oldController
+	timers.Every(ctx, expiryInterval, func() {
+		image := s.Machine.Image()
+		due := s.expiry.due(image, s.controller() == s.Peers.Node(), time.Now())
+		if old.keepQueues(ctx, s, image); len(due) == 0 {
+			return
 		}
-		s.cleanUp(s.spareDeadLetters(image, ops))
+		options, asked := queuestate.Options{Use: true, Confirm: queuestate.ConfirmAll}, time.Now()
+		states := s.States.Ask(ctx, image, options, due...)
+		s.cleanUp(s.expiry.decide(due, states, asked, time.Now()))
+		s.expiry.endDeletions(due)
 	})
 }
 
-// A sweep asks up to maxAsked queues at once for their dead letters, for askTimeout in all.
-const (
-	maxAsked   = 32
-	askTimeout = 2 * time.Second
-)
+// controller returns the leader of the metadata, or raft.NoNode.
+func (s *Server) controller() raft.NodeID {
+	l, _ := s.Machine.WatchLeadership()
+	if l.Leader == s.Peers.Node() && !l.Ready {
+		return raft.NoNode
+	}
+	return l.Leader
+}
 
-// spareDeadLetters removes the operations that would expire a queue before its dead letters are
-// written. Programs delay messages with a queue whose x-expires is little more than its time to live.
-func (s *Server) spareDeadLetters(image *cluster.Image, ops []routing.Operation) []routing.Operation {
-	ctx, cancel := context.WithTimeout(s.life, askTimeout)
-	defer cancel()
-	var asking errgroup.Group
-	asking.SetLimit(maxAsked)
-	for i, op := range ops {
-		q, _ := op.Entry.(*routing.Queue)
-		if _, _, routes := q.DeadLetterExchange(); !routes || q.IsExclusive() {
+// due returns the queues whose leaders must be asked. controls says whether this node is the controller.
+func (e *expiry) due(image *cluster.Image, controls bool, now time.Time) (due []*cluster.Topic) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	paused := now.Sub(e.ran) > maxExpiryGap // then no client has reached this node
+	if e.ran = now; !controls {
+		e.topology, e.queues = routing.Topology{}, nil
+	}
+	if controls && e.topology != image.Routing {
+		e.follow(image, now)
+	}
+	for topic, q := range e.queues {
+		if image.Routing.InUse(topic) {
+			q.noteUse(now)
+		} else if paused {
+			q.postpone(now)
+		} else if now.Sub(q.since) >= lifetime(q.entry) {
+			due = append(due, image.TopicsByName[topic])
+		}
+	}
+	return due
+}
+
+// follow collects the queues with x-expires. The caller holds e.mu.
+func (e *expiry) follow(image *cluster.Image, now time.Time) {
+	before := e.queues
+	e.topology, e.queues = image.Routing, map[string]*expiring{}
+	for entry := range image.Routing.Queues() {
+		if entry.Expires() == 0 {
 			continue
 		}
-		asking.Go(func() error {
-			t := image.TopicsByName[q.Name.Topic()]
-			state := s.Shares.Describe(ctx, t.Name, false, []cluster.TopicPartition{{Topic: t.ID}})[0]
-			if state.Err != nil || state.DeadLettering > 0 || state.Lag > 0 && q.OutlivesMessages() {
-				ops[i].Entry = nil
-			}
-			return nil
-		})
+		t := image.TopicsByName[entry.Name.Topic()] // a declaration comes and goes with its topic
+		q := before[t.Name]
+		if q == nil || q.topic != t.ID || q.entry.Used != entry.Used || q.entry.Expires() != entry.Expires() {
+			q = &expiring{topic: t.ID, since: now}
+		}
+		q.entry, e.queues[t.Name] = entry, q
 	}
-	_ = asking.Wait() // no function fails
-	return slices.DeleteFunc(ops, func(op routing.Operation) bool { return op.Entry == nil })
+}
+
+// decide returns the deletions that the leaders' answers prove to be due. The leaders were asked at a
+// time. Call endDeletions after the operations.
+func (e *expiry) decide(
+	due []*cluster.Topic, states []queuestate.Queue, asked, now time.Time,
+) (ops []routing.Operation) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i, t := range due {
+		q, state := e.queues[t.Name], states[i]
+		if !state.Known || state.OnlyLength || now.Sub(asked) > maxExpiryGap {
+			q.postpone(now)
+			continue
+		}
+		q.noteUse(now.Add(-state.Idle.All))
+		needed := lifetime(q.entry)
+		if state.Group == "" { // its client may still be declaring it
+			needed += queue.DefaultPatience
+		}
+		if now.Sub(q.since) >= needed && !awaitsDeadLetters(q.entry, state) {
+			q.deleted = make(chan struct{})
+			ops = append(ops, routing.Operation{Verb: routing.Expire, Entry: q.entry})
+		}
+	}
+	return ops
+}
+
+// awaitsDeadLetters says whether a queue must stay until its dead letters are written. Programs delay
+// messages with a queue whose x-expires is little more than its time to live.
+func awaitsDeadLetters(q *routing.Queue, state queuestate.Queue) bool {
+	_, _, routes := q.DeadLetterExchange()
+	return routes && !q.IsExclusive() &&
+		(state.DeadLettering > 0 || state.Ready+state.Delayed > 0 && q.OutlivesMessages())
+}
+
+func (e *expiry) endDeletions(due []*cluster.Topic) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, t := range due {
+		if q := e.queues[t.Name]; q.deleted != nil {
+			close(q.deleted)
+			q.deleted = nil
+		}
+	}
+}
+
+// serveRenewal starts a queue's time anew. If it comes too late, it returns after the deletion. So a
+// client never gets declare-ok for a queue that is about to go.
+func (e *expiry) serveRenewal(ctx context.Context, _ raft.NodeID, topic renewal) (peer.Empty, error) {
+	var deleted chan struct{}
+	e.mu.Lock()
+	if q := e.queues[string(topic)]; q != nil {
+		q.since, deleted = time.Now(), q.deleted
+	}
+	e.mu.Unlock()
+	if deleted != nil {
+		select {
+		case <-deleted:
+		case <-ctx.Done():
+			return peer.Empty{}, ctx.Err()
+		}
+	}
+	return peer.Empty{}, nil
+}
+
+// renew tells the controller that a client has declared a queue. The queue may be gone afterwards.
+func (c *conn) renew(name routing.Name) *amqp.Error {
+	s := c.server
+	q := s.state().Queue(name.Topic())
+	if q.Expires() == 0 {
+		return nil
+	}
+	var err error
+	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {
+		err = s.sendRenewal(c.alive, name.Topic())
+		return err != nil && !queuestate.IsOldRelease(s.Machine.Image(), err)
+	})
+	if queuestate.IsOldRelease(s.Machine.Image(), err) {
+		return s.do(nil, storeUse(q))
+	}
+	return queueError(name, err)
+}
+
+func (s *Server) sendRenewal(ctx context.Context, topic string) error {
+	controller := s.controller()
+	if controller == raft.NoNode {
+		return peer.ErrNotKnown
+	}
+	_, err := peer.Call(ctx, s.Peers, controller, renewalService, renewal(topic))
+	return err
+}
+
+const renewalService peer.Service[renewal, peer.Empty] = peer.Renewal
+
+// renewal names the topic of a queue.
+type renewal string
+
+// Fields implements peer.Message.
+func (r *renewal) Fields(f *peer.Fields) {
+	f.Version(1)
+	f.Str((*string)(r))
 }

@@ -12,7 +12,9 @@ import (
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 	"balsa/protocol/queue"
+	"balsa/server/internal/flow"
 	"balsa/server/internal/push"
+	"balsa/server/internal/queuestate"
 )
 
 // spinWait is how long a basic.get waits for a message, if the last one has just found the same queue
@@ -52,16 +54,20 @@ func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
 		return amqp.Errorf(amqp.ResourceLocked, "cannot obtain access to locked %s. basic.get operations "+
 			"are not supported by quorum queues with single active consumer", name.AsQueue())
 	}
-	if refused := cmp.Or(c.checkGroup(name), ch.server.use(name)); refused != nil {
+	if refused := c.checkGroup(name); refused != nil {
 		return refused
 	}
 	c.keepLease()
 	c.awaitOutput()
-	got, refused := ch.getFrom(name)
+	kind := flow.Got
+	if m.NoAck {
+		kind = flow.GotNoAck
+	}
+	got, refused := ch.getFrom(name, kind)
 	if got == nil {
 		return ch.answer(refused, false, &amqp.BasicGetEmpty{})
 	}
-	waiting, refused := c.countWaiting(name)
+	waiting, refused := c.askLeaders(name, queuestate.ConfirmNone)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.countOutput(-len(got.content.Body))
@@ -72,24 +78,23 @@ func (ch *channel) get(m *amqp.BasicGet) *amqp.Error {
 		ch.startSettlements(settlement{got.delivery, queue.Return})
 		return refused
 	}
-	ch.server.traffic.countDelivery(got.delivery, false, m.NoAck)
 	c.sendContent(ch.number, &amqp.BasicGetOK{
 		Tag: ch.track(got.delivery, m.NoAck), Redelivered: got.lock.DeliveryCount > 1,
-		Exchange: got.content.Exchange, Key: got.content.Key, Messages: waiting.ready,
+		Exchange: got.content.Exchange, Key: got.content.Key, Messages: messageCount(waiting),
 	}, &got.content)
 	return nil
 }
 
 // getFrom returns the next message of a queue, or nil.
-func (ch *channel) getFrom(name routing.Name) (*gotten, *amqp.Error) {
+func (ch *channel) getFrom(name routing.Name, kind flow.Kind) (*gotten, *amqp.Error) {
 	c := ch.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if ch.getter != nil && ch.getter.queue != name {
+	if ch.getter != nil && (ch.getter.queue != name || ch.getter.kind != kind) {
 		ch.closeGetter()
 	}
 	if ch.getter == nil {
-		ch.getter = &getter{reader: reader{channel: ch, queue: name}}
+		ch.getter = &getter{reader: reader{channel: ch, queue: name, kind: kind}}
 	}
 	g, until := ch.getter, time.Now()
 	if until.Sub(g.emptyAt) < spinWait {

@@ -6,33 +6,13 @@ import (
 	"time"
 
 	"balsa/internal/rules/routing"
+	"balsa/server/internal/flow"
 )
 
-// tally has the numbers of an exchange or a queue. traffic.go names the positions.
-type tally [7]int64
+// tally has the numbers of an exchange or a stream. traffic.go names the positions.
+type tally [4]int64
 
-// meter counts with no timer: the first message of a period closes the period before it.
-type meter struct {
-	period                   int64
-	total, current, previous tally
-}
-
-// periodAt numbers the periods by the wall clock, so that all nodes measure the same one.
-func periodAt(now time.Time) int64 { return now.UnixNano() / int64(routing.RatePeriod) }
-
-func (m *meter) advance(period int64) {
-	switch period {
-	case m.period:
-		return
-	case m.period + 1:
-		m.previous = m.current
-	default:
-		m.previous = tally{}
-	}
-	m.period, m.current = period, tally{}
-}
-
-// reading is the state of a meter.
+// reading has a count for each position.
 type reading [len(tally{})]routing.Count
 
 // spareMeters is how many meters may be added beyond twice the living ones.
@@ -45,7 +25,7 @@ type meters[K comparable] struct {
 	living func() func(K) bool
 
 	mu   sync.Mutex // guards the fields below
-	all  map[K]*meter
+	all  map[K]*[len(tally{})]flow.Meter
 	kept int // by the last prune
 }
 
@@ -55,24 +35,24 @@ func (s *meters[K]) add(key K, now time.Time, n tally) {
 	m := s.all[key]
 	if m == nil {
 		if s.all == nil {
-			s.all = map[K]*meter{}
+			s.all = map[K]*[len(n)]flow.Meter{}
 		} else if len(s.all) >= 2*s.kept+spareMeters {
 			s.prune()
 		}
-		m = new(meter)
+		m = new([len(n)]flow.Meter)
 		s.all[key] = m
 	}
-	m.advance(periodAt(now))
 	for i := range n {
-		m.total[i] += n[i]
-		m.current[i] += n[i]
+		if n[i] > 0 {
+			m[i].Add(now, n[i])
+		}
 	}
 }
 
 // prune removes the meters of deleted things. The caller holds s.mu.
 func (s *meters[K]) prune() {
 	lives := s.living()
-	maps.DeleteFunc(s.all, func(key K, _ *meter) bool { return !lives(key) })
+	maps.DeleteFunc(s.all, func(key K, _ *[len(tally{})]flow.Meter) bool { return !lives(key) })
 	s.kept = len(s.all)
 }
 
@@ -81,10 +61,9 @@ func (s *meters[K]) read(now time.Time) map[K]reading {
 	defer s.mu.Unlock()
 	readings := make(map[K]reading, len(s.all))
 	for key, m := range s.all {
-		m.advance(periodAt(now))
 		var r reading
 		for i := range r {
-			r[i] = routing.Count{Total: m.total[i], Recent: m.previous[i]}
+			r[i] = m[i].Read(now)
 		}
 		readings[key] = r
 	}

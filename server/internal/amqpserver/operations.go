@@ -36,6 +36,7 @@ func (s *Server) cleanUp(ops []routing.Operation) {
 	if len(ops) == 0 || s.Contact.Isolated() {
 		return
 	}
+	s.sparePolledQueues(ops)
 	if err := s.do(nil, ops...); err != nil && s.life.Err() == nil {
 		s.notice("cannot remove AMQP consumers or temporary queues, will try again", "err", err)
 	}

@@ -173,7 +173,7 @@ func (ch *channel) forward(p *publishing) {
 		copied := routing.WithTTL(routing.WithPriority(record, level), image.Routing.SenderTTL(t.Name, feature))
 		c.beginSending(p.bytes)
 		p.pending++
-		s.traffic.countCopy(p, t)
+		p.copies++
 		ch.publishInOrder(t, func() { s.outboxes.add(outboxKey{c.client, t.Name}, outgoing{p, copied, queue}) })
 	}
 	p.answered()

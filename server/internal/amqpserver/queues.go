@@ -14,6 +14,7 @@ import (
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
+	"balsa/server/internal/queuestate"
 )
 
 // queueName returns the queue that a method names.
@@ -75,7 +76,7 @@ func (ch *channel) declareQueue(m *amqp.QueueDeclare) *amqp.Error {
 		waiting, err = ch.ensureQueue(name, m)
 	}
 	ch.lastQueue = name.Name
-	ok := &amqp.QueueDeclareOK{Queue: name.Name, Messages: waiting.ready}
+	ok := &amqp.QueueDeclareOK{Queue: name.Name, Messages: waiting}
 	for range ch.server.state().ConsumersOf(name.Topic()) {
 		ok.Consumers++
 	}
@@ -83,7 +84,7 @@ func (ch *channel) declareQueue(m *amqp.QueueDeclare) *amqp.Error {
 }
 
 // ensureQueue finds or creates a queue, and counts its messages.
-func (ch *channel) ensureQueue(name routing.Name, m *amqp.QueueDeclare) (waiting backlog, err *amqp.Error) {
+func (ch *channel) ensureQueue(name routing.Name, m *amqp.QueueDeclare) (waiting uint32, err *amqp.Error) {
 	c, s, topic := ch.conn, ch.server, name.Topic()
 	existed := m.Passive || s.state().Kind(topic) != routing.NoTopic
 	if m.Passive {
@@ -102,7 +103,7 @@ func (ch *channel) ensureQueue(name routing.Name, m *amqp.QueueDeclare) (waiting
 	if err != nil {
 		return waiting, err
 	}
-	return waiting, cmp.Or(s.use(name), s.state().Reach(name, c.id))
+	return waiting, cmp.Or(c.renew(name), s.state().Reach(name, c.id))
 }
 
 func (c *conn) findQueue(name routing.Name) *amqp.Error {
@@ -159,10 +160,10 @@ func (ch *channel) deleteQueue(m *amqp.QueueDelete) *amqp.Error {
 	}
 	ch.catchUp(name)
 	c.awaitListing(name.Topic())
-	waiting, err := c.countWaiting(name)
-	switch ok.Messages = waiting.ready; {
+	waiting, err := c.askLeaders(name, queuestate.ConfirmAll)
+	switch ok.Messages = messageCount(waiting); {
 	case err != nil:
-	case m.IfEmpty && waiting != backlog{}:
+	case m.IfEmpty && waiting.Ready+waiting.Delayed+waiting.DeadLettering > 0:
 		err = failed("%s not empty", name.AsQueue())
 	case state.Queue(name.Topic()) == nil: // it may have further groups
 		err = queueError(name, c.client.Queues.Drop(ch.server.life, name.Topic()))

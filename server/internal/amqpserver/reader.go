@@ -15,6 +15,7 @@ import (
 	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
+	"balsa/server/internal/flow"
 	"balsa/server/internal/push"
 )
 
@@ -23,6 +24,7 @@ import (
 type reader struct {
 	channel  *channel
 	queue    routing.Name
+	kind     flow.Kind // of its deliveries
 	priority int64
 	timeout  time.Duration // of the consumer's own argument; 0: as the queue says
 
@@ -81,7 +83,7 @@ func (r *reader) open(image *cluster.Image, to push.Consumer) *amqp.Error {
 			}
 			group := r.queue.Topic()
 			r.sessions = append(r.sessions, c.server.Push.Open(push.SessionConfig{
-				Topic: t, Partition: int32(partition), Group: group, Consumer: to, Mutex: &c.mu,
+				Topic: t, Partition: int32(partition), Group: group, Consumer: to, Mutex: &c.mu, Kind: r.kind,
 				Queues: c.client.Queues, Broker: c.client.Broker,
 				Profile: push.Profile{
 					Caller: c.caller, Name: cmp.Or(c.name, c.product, c.caller.ClientID), Priority: r.priority,

@@ -26,6 +26,7 @@ import (
 	"balsa/server/coordinator"
 	"balsa/server/internal/ownership"
 	"balsa/server/internal/push"
+	"balsa/server/internal/queuestate"
 	"balsa/server/peer"
 )
 
@@ -38,9 +39,9 @@ type Config struct {
 	Contact   Contact
 	Alive     func(raft.NodeID) bool
 	HasLeader func(raft.GroupID) bool
-	Replica   func(raft.GroupID) *raft.Group // returns nil if this node has none
 	Peers     *peer.Peers
 	Shares    coordinator.ShareStates
+	States    *queuestate.Service
 	Push      *push.Service
 	// Control sends the broker's own requests to the controller.
 	Control routing.Send
@@ -92,7 +93,7 @@ type Server struct {
 	numbers  atomic.Uint64 // of connections and consumers
 	counts   counters
 	traffic  traffic
-	uses     sync.Map // by topic: the time from which its use is stored again
+	expiry   expiry
 	notices  throttle.LogLines[string]
 
 	// Messages of publishers and for consumers have a limit each. Otherwise publishers who wait for
@@ -131,6 +132,7 @@ func New(c Config) *Server {
 	s.operations.flush, s.replies.flush, s.listings.flush = s.decide, s.sendReplies, s.list
 	peer.Handle(c.Peers, repliesService, s.serveReplies)
 	peer.Handle(c.Peers, holdersService, s.serveHolders)
+	peer.Handle(c.Peers, renewalService, s.expiry.serveRenewal)
 	s.traffic.follow(c.Machine.Image)
 	peer.Handle(c.Peers, trafficService, s.serveTraffic)
 	return s

@@ -42,7 +42,10 @@ type Connection struct {
 }
 
 // Consumer describes a consumer of a Connection.
-type Consumer struct{ Tag, Topic string }
+type Consumer struct {
+	Tag, Topic string
+	Number     uint64 // of its routing.Holder
+}
 
 // Connections returns the open connections, in no order.
 func (s *Server) Connections() (all []Connection) {
@@ -65,7 +68,7 @@ func (c *conn) describe() Connection {
 	for _, ch := range c.channels {
 		d.Unacked += ch.unacked.count
 		for _, sub := range ch.consumers {
-			d.Consumers = append(d.Consumers, Consumer{sub.tag, sub.entry.Queue.Topic()})
+			d.Consumers = append(d.Consumers, Consumer{sub.tag, sub.entry.Queue.Topic(), sub.entry.ID.Number})
 		}
 	}
 	return d

@@ -265,7 +265,7 @@ func (r *streamReader) send(record *kgo.Record) {
 	}
 	fitHeaders(p, record)
 	d := &delivery{consumer: c, reader: &c.reader, sent: time.Now()}
-	ch.server.traffic.countDelivery(d, true, false)
+	ch.server.traffic.countStreamed(d)
 	c.answer()
 	ch.conn.sendContent(ch.number, &amqp.BasicDeliver{
 		Consumer: c.tag, Tag: ch.track(d, false), Exchange: content.Exchange, Key: content.Key,

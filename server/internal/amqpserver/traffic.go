@@ -2,7 +2,6 @@ package amqpserver
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"balsa/protocol/queue"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/flow"
 	"balsa/server/peer"
 )
 
@@ -23,41 +23,24 @@ const (
 	dropped
 )
 
-// The positions in the tally of a queue, likewise.
+// The positions in the tally of a stream, likewise.
 const (
 	delivered = iota
-	deliveredNoAck
-	got
-	gotNoAck
-	redelivered
 	acknowledged
-	published
 )
 
-// queueKey names a queue as its receipts do. A new queue with the same name has another key.
-type queueKey struct {
-	topic string
-	id    uint32
-}
-
-func keyOf(t *cluster.Topic) queueKey { return queueKey{t.Name, binary.BigEndian.Uint32(t.ID[:])} }
-
-func (k queueKey) in(image *cluster.Image) bool {
-	t := image.TopicsByName[k.topic]
-	return t != nil && keyOf(t) == k
-}
-
-// traffic counts the messages of this node's clients by exchange and by queue.
+// traffic counts the messages of this node's clients that no leader sees: those of exchanges, and the
+// deliveries of streams, whose consumers have no state at the leader.
 type traffic struct {
 	exchanges meters[routing.Name]
-	queues    meters[queueKey]
+	streams   meters[cluster.TopicID]
 }
 
 func (t *traffic) follow(image func() *cluster.Image) {
 	t.exchanges.living = func() func(routing.Name) bool { return livingExchanges(image().Routing) }
-	t.queues.living = func() func(queueKey) bool {
+	t.streams.living = func() func(cluster.TopicID) bool {
 		now := image()
-		return func(k queueKey) bool { return k.in(now) }
+		return func(id cluster.TopicID) bool { return now.Topics[id] != nil }
 	}
 }
 
@@ -90,81 +73,49 @@ func (t *traffic) countPublish(p *publishing) {
 	t.exchanges.add(routing.Name{VHost: p.channel.conn.vhost, Name: p.Exchange}, time.Now(), n)
 }
 
-// countCopy counts a published message that is on its way to a queue.
-func (t *traffic) countCopy(p *publishing, to *cluster.Topic) {
-	p.copies++
-	t.queues.add(keyOf(to), time.Now(), tally{published: 1})
+// countStreamed counts a delivery from a stream.
+func (t *traffic) countStreamed(d *delivery) {
+	t.streams.add(d.consumer.stream.topic.ID, d.sent, tally{delivered: 1})
 }
 
-// countDelivery counts a message that goes to a consumer, or else answers basic.get.
-func (t *traffic) countDelivery(d *delivery, toConsumer, noAck bool) {
-	var n tally
-	switch {
-	case toConsumer && noAck:
-		n[deliveredNoAck] = 1
-	case toConsumer:
-		n[delivered] = 1
-	case noAck:
-		n[gotNoAck] = 1
-	default:
-		n[got] = 1
-	}
-	if d.lock.DeliveryCount > 1 {
-		n[redelivered] = 1
-	}
-	t.queues.add(d.queueKey(), d.sent, n)
-}
-
-// countAck counts a client's answer to a delivery, if it is basic.ack.
+// countAck counts a client's answer to a delivery, if it is basic.ack for a stream.
 func (t *traffic) countAck(s settlement) {
-	if s.kind == queue.Accept {
-		t.queues.add(s.queueKey(), time.Now(), tally{acknowledged: 1})
+	if s.kind == queue.Accept && s.isStreamed() {
+		t.streams.add(s.consumer.stream.topic.ID, time.Now(), tally{acknowledged: 1})
 	}
-}
-
-func (d *delivery) queueKey() queueKey {
-	if d.isStreamed() {
-		return keyOf(d.consumer.stream.topic)
-	}
-	r := d.from.Receipt(d.lock)
-	return queueKey{r.Topic, r.TopicID}
-}
-
-// QueueCounts counts what clients of AMQP have sent to a queue, and taken from it.
-type QueueCounts struct {
-	Published                 routing.Count
-	Delivered, DeliveredNoAck routing.Count // to consumers
-	Got, GotNoAck             routing.Count // by basic.get
-	Redelivered, Acknowledged routing.Count
 }
 
 // Traffic has the counts of all nodes. It has no counts if a node is Silent.
 type Traffic struct {
 	routing.Traffic
 
-	Queues map[string]QueueCounts // by topic; a topic without messages has no entry
+	Streams map[cluster.TopicID]flow.Counts // a stream without deliveries has no entry
 }
 
-// Traffic asks all nodes for their counts. It takes a second if a node hangs.
+// Traffic asks the nodes for their counts. It takes a second if a node hangs. A node that is down has
+// no clients, so it is left out. But if this node is cut off, it cannot tell which nodes are down.
 func (s *Server) Traffic(ctx context.Context) Traffic {
-	image := s.Machine.Image()
+	image, isolated := s.Machine.Image(), s.Contact.Isolated()
+	up := func(node raft.NodeID) bool { return isolated || s.Alive(node) }
 	var nodes []raft.NodeID
 	for id := range image.Brokers {
-		nodes = append(nodes, id)
+		if up(id) {
+			nodes = append(nodes, id)
+		}
 	}
 	sum, _ := s.serveTraffic(ctx, s.Peers.Node(), peer.Empty{})
 	var t Traffic
 	peer.CallEach(ctx, s.Peers, nodes, trafficService, peer.Empty{}, func(node raft.NodeID, r readings, err error) {
-		if err != nil {
+		if err != nil && up(node) {
 			t.Silent = append(t.Silent, int32(node))
 		}
 		addReadings(sum.exchanges, r.exchanges)
-		addReadings(sum.queues, r.queues)
+		addReadings(sum.streams, r.streams)
 	})
 	if slices.Sort(t.Silent); len(t.Silent) > 0 {
 		return t
 	}
-	t.Exchanges, t.Queues = map[routing.Name]routing.ExchangeCounts{}, map[string]QueueCounts{}
+	t.Exchanges, t.Streams = map[routing.Name]routing.ExchangeCounts{}, map[cluster.TopicID]flow.Counts{}
 	for name, r := range sum.exchanges {
 		if image.Routing.Exchange(name) != nil {
 			t.Exchanges[name] = routing.ExchangeCounts{
@@ -172,12 +123,8 @@ func (s *Server) Traffic(ctx context.Context) Traffic {
 			}
 		}
 	}
-	for key, r := range sum.queues {
-		if key.in(image) {
-			t.Queues[key.topic] = QueueCounts{
-				r[published], r[delivered], r[deliveredNoAck], r[got], r[gotNoAck], r[redelivered], r[acknowledged],
-			}
-		}
+	for id, r := range sum.streams {
+		t.Streams[id] = flow.Counts{flow.Delivered: r[delivered], flow.Acknowledged: r[acknowledged]}
 	}
 	return t
 }
@@ -193,7 +140,7 @@ func addReadings[K comparable](sum, more map[K]reading) {
 
 func (s *Server) serveTraffic(context.Context, raft.NodeID, peer.Empty) (readings, error) {
 	now := time.Now()
-	return readings{s.traffic.exchanges.read(now), s.traffic.queues.read(now)}, nil
+	return readings{s.traffic.exchanges.read(now), s.traffic.streams.read(now)}, nil
 }
 
 const trafficService peer.Service[peer.Empty, readings] = peer.Traffic
@@ -201,20 +148,17 @@ const trafficService peer.Service[peer.Empty, readings] = peer.Traffic
 // readings are the counts of one node.
 type readings struct {
 	exchanges map[routing.Name]reading
-	queues    map[queueKey]reading
+	streams   map[cluster.TopicID]reading
 }
 
 // Fields implements peer.Message.
 func (r *readings) Fields(f *peer.Fields) {
-	f.Version(1)
+	f.Version(2)
 	readingFields(f, &r.exchanges, func(n *routing.Name) {
 		f.Str(&n.VHost)
 		f.Str(&n.Name)
 	})
-	readingFields(f, &r.queues, func(k *queueKey) {
-		f.Str(&k.topic)
-		peer.Uint(f, &k.id)
-	})
+	readingFields(f, &r.streams, func(id *cluster.TopicID) { peer.ID(f, id) })
 }
 
 func readingFields[K comparable](f *peer.Fields, all *map[K]reading, keyFields func(*K)) {

@@ -10,7 +10,6 @@ package history
 
 import (
 	"context"
-	"math"
 	"sync"
 	"time"
 
@@ -205,17 +204,4 @@ func keysOf(image *cluster.Image, s queueing.Subject) (keys []key) {
 		keys = append(keys, key{t.ID, id})
 	}
 	return keys
-}
-
-// LatestRate returns the records per second that a topic has got in the last period.
-func (n *Node) LatestRate(t *cluster.Topic) (rate float64, known bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	k, last := key{t.ID, digestOf("")}, len(n.store.columns)-1
-	one := n.store.series[k]
-	if one == nil || time.Now().UnixMilli()-n.store.last() > 3*interval {
-		return 0, false
-	}
-	rate = float64(one.values[last*k.width()+inRate])
-	return math.Round(rate*1000) / 1000, rate >= 0
 }

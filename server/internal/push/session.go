@@ -14,6 +14,7 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/delivery"
+	"balsa/server/internal/flow"
 )
 
 // Consumer gets the records of a Session. Its methods are called with SessionConfig.Mutex held, and must
@@ -57,6 +58,7 @@ type SessionConfig struct {
 	Partition int32
 	Group     string
 	Profile
+	Kind     flow.Kind // as which its deliveries count
 	Consumer Consumer
 	// Mutex guards the session. The caller of each of its methods holds it, unless their comment says
 	// otherwise.
@@ -103,7 +105,8 @@ type place struct {
 // Open returns a session, which attaches in the background. The caller holds c.Mutex.
 func (s *Service) Open(c SessionConfig) *Session {
 	session := &Session{
-		SessionConfig: c, service: s, member: s.process.member(s.numbers.Add(1)), kicked: make(chan struct{}, 1),
+		SessionConfig: c, service: s, kicked: make(chan struct{}, 1),
+		member: flow.Mark(s.process.member(s.numbers.Add(1)), c.Kind),
 	}
 	s.mu.Lock()
 	s.needLease()

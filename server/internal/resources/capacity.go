@@ -3,6 +3,7 @@ package resources
 import (
 	"math"
 	"runtime/debug"
+	"runtime/metrics"
 )
 
 const (
@@ -38,4 +39,12 @@ func Memory() int64 {
 		return limit
 	}
 	return machineMemory()
+}
+
+// UsedMemory returns the bytes that count against Go's memory limit: all that the process has got from
+// the system, and has not given back.
+func UsedMemory() int64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	return int64(samples[0].Value.Uint64() - samples[1].Value.Uint64())
 }

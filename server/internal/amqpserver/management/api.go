@@ -1,9 +1,10 @@
 // Package management serves the reading half of RabbitMQ's management API, for autoscalers and
 // monitors. docs/amqp.md lists the routes.
 //
-// It stores nothing, and changes nothing. Each answer comes from the metadata, and from one round of
-// questions to all nodes (census.go). A number that is not known is left out. A client that would
-// read a missing length as 0 gets an error instead. A user sees only what the ACLs let it describe.
+// It stores nothing, and changes nothing. Each answer comes from the metadata, from the leaders of the
+// queues (package queuestate), and from the nodes (census.go). A number that is not known is left out. A
+// client that would read a missing length as 0 gets an error instead. A user sees only what the ACLs let
+// it describe.
 package management
 
 import (
@@ -22,6 +23,7 @@ import (
 	"balsa/server/access"
 	"balsa/server/cluster"
 	"balsa/server/internal/amqpserver"
+	"balsa/server/internal/queuestate"
 	"balsa/server/peer"
 )
 
@@ -34,13 +36,11 @@ type Config struct {
 	Alive    func(raft.NodeID) bool
 	// Recent fails unless the controller has confirmed this node's metadata lately.
 	Recent func(context.Context) error
-	// Node describes this node, and Depths the partitions of some topics that it leads.
+	// Node describes this node.
 	Node        func() Node
-	Depths      func(topics map[string]bool) []Depth
 	Connections func() []amqpserver.Connection
 	Traffic     func(context.Context) amqpserver.Traffic
-	// PublishRate returns the messages per second that all front ends have written to a topic lately.
-	PublishRate func(*cluster.Topic) (rate float64, known bool)
+	States      *queuestate.Service
 	// Trusted says that other nodes may ask for this node's clients.
 	Trusted bool
 	// Identify returns the user of a request, or an error with its HTTP status.
@@ -99,6 +99,7 @@ type request struct {
 	rights *access.Rights
 	image  *cluster.Image
 	state  routing.State
+	soles  map[string]*routing.Consumer // see soleConsumer
 }
 
 // ServeHTTP implements http.Handler.
@@ -147,7 +148,7 @@ func (a *API) answer(h *http.Request) (any, *refusal) {
 	}
 	r := &request{
 		API: a, ctx: h.Context(), path: path, query: h.URL.Query(), caller: caller, image: a.Image(),
-		rights: a.Rights(caller),
+		rights: a.Rights(caller), soles: map[string]*routing.Consumer{},
 	}
 	r.state = a.Resolver.Routing(r.image)
 	return route(r)

@@ -3,11 +3,10 @@ package management
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"balsa/raft"
-	"balsa/server/cluster"
 	"balsa/server/internal/amqpserver"
+	"balsa/server/internal/queuestate"
 	"balsa/server/peer"
 )
 
@@ -18,21 +17,7 @@ type Node struct {
 	DiskFree     int64  // the bytes that clients may use; -1: not known
 	UptimeMillis int64
 	AMQPPort     int32 // 0: none
-}
-
-// Depth has the numbers of a partition, from its leader.
-type Depth struct {
-	cluster.TopicPartition
-
-	Epoch      int32
-	Start, End int64
-	Groups     []GroupDepth
-}
-
-// GroupDepth counts the messages of a share group. Delayed ones are in neither number.
-type GroupDepth struct {
-	Group          string
-	Ready, Unacked int64
+	Memory       int64 // the bytes that the process uses; 0: not known
 }
 
 // connection is a connection of an AMQP client.
@@ -43,78 +28,61 @@ type connection struct {
 	consumers                           []amqpserver.Consumer
 }
 
-// question asks a node for its state, and for the depths of some topics.
+// question asks a node for its state.
 type question struct {
-	topics      []string
 	connections bool
+	topics      []string // see old_release.go
 }
 
 // report answers a question.
 type report struct {
 	Node
 
-	depths      []Depth
 	trusts      bool // it tells its connections
 	connections []connection
+
+	// See old_release.go.
+	depths   []queuestate.OldDepth
+	extended bool
 }
 
-// census has the answers of all nodes.
+// census has the answers of some nodes.
 type census struct {
 	reports map[raft.NodeID]report // without the silent nodes
 	silent  []raft.NodeID
-	depths  map[cluster.TopicPartition]depthAt
-	traffic amqpserver.Traffic
 }
 
-type depthAt struct {
-	Depth
-
-	leader raft.NodeID
-}
-
-// takeCensus asks all nodes at once, so a node that hangs costs one timeout.
-func (r *request) takeCensus(q question, withTraffic bool) *census {
-	c := &census{reports: map[raft.NodeID]report{}, depths: map[cluster.TopicPartition]depthAt{}}
-	var nodes []raft.NodeID
+func (r *request) allNodes() (nodes []raft.NodeID) {
 	for _, b := range r.image.SortedBrokers() {
 		nodes = append(nodes, b.ID)
 	}
-	var own report
-	var asking sync.WaitGroup
-	asking.Go(func() { own, _ = r.serveCensus(r.ctx, r.Peers.Node(), q) })
-	if withTraffic {
-		asking.Go(func() { c.traffic = r.Traffic(r.ctx) })
-	}
+	return nodes
+}
+
+// takeCensus asks this node and some others at once, so a node that hangs costs one timeout.
+func (r *request) takeCensus(nodes []raft.NodeID, connections bool) *census {
+	q := question{connections: connections, topics: []string{wantsExtended}}
+	own, _ := r.serveCensus(r.ctx, r.Peers.Node(), q)
+	c := &census{reports: map[raft.NodeID]report{r.Peers.Node(): own}}
 	peer.CallEach(r.ctx, r.Peers, nodes, censusService, q, func(node raft.NodeID, answer report, err error) {
 		if err != nil {
 			c.silent = append(c.silent, node)
 		} else {
-			c.add(node, answer)
+			c.reports[node] = answer
 		}
 	})
-	asking.Wait()
-	c.add(r.Peers.Node(), own)
 	slices.Sort(c.silent)
 	return c
 }
 
-func (c *census) add(node raft.NodeID, r report) {
-	c.reports[node] = r
-	for _, d := range r.depths {
-		if other, found := c.depths[d.TopicPartition]; !found || other.Epoch < d.Epoch {
-			c.depths[d.TopicPartition] = depthAt{d, node}
-		}
-	}
-}
-
-// knowsConnections says whether all nodes have told their connections.
-func (c *census) knowsConnections() bool {
-	for _, r := range c.reports {
-		if !r.trusts {
+// knowsConnections says whether all nodes have told their connections. A node that is down has none.
+func (r *request) knowsConnections(c *census) bool {
+	for _, report := range c.reports {
+		if !report.trusts {
 			return false
 		}
 	}
-	return len(c.silent) == 0
+	return !slices.ContainsFunc(c.silent, r.Alive)
 }
 
 // maxClientText limits each text that a client says about itself, in bytes.
@@ -122,12 +90,8 @@ const maxClientText = 256
 
 func (a *API) serveCensus(_ context.Context, from raft.NodeID, q question) (report, error) {
 	r := report{Node: a.Node(), trusts: a.Trusted || from == a.Peers.Node()}
-	if len(q.topics) > 0 {
-		topics := map[string]bool{}
-		for _, name := range q.topics {
-			topics[name] = true
-		}
-		r.depths = a.Depths(topics)
+	if r.extended = slices.Contains(q.topics, wantsExtended); !r.extended {
+		r.depths = a.States.OldDepths(q.topics)
 	}
 	if q.connections && r.trusts {
 		cut := func(text string) string { return text[:min(len(text), maxClientText)] }
@@ -159,18 +123,7 @@ func (r *report) Fields(f *peer.Fields) {
 	peer.Int(f, &r.DiskFree)
 	peer.Int(f, &r.UptimeMillis)
 	peer.Int(f, &r.AMQPPort)
-	peer.List(f, &r.depths, 21, func(d *Depth) {
-		peer.ID(f, &d.Topic)
-		peer.Int(f, &d.Partition)
-		peer.Int(f, &d.Epoch)
-		peer.Int(f, &d.Start)
-		peer.Int(f, &d.End)
-		peer.List(f, &d.Groups, 3, func(g *GroupDepth) {
-			f.Str(&g.Group)
-			peer.Int(f, &g.Ready)
-			peer.Int(f, &g.Unacked)
-		})
-	})
+	depthFields(f, &r.depths)
 	f.Bool(&r.trusts)
 	peer.List(f, &r.connections, 8, func(c *connection) {
 		for _, text := range []*string{&c.user, &c.address, &c.vhost, &c.name, &c.product} {
@@ -184,4 +137,13 @@ func (r *report) Fields(f *peer.Fields) {
 			f.Str(&c.Topic)
 		})
 	})
+	if f.Nothing(!r.extended) {
+		return
+	}
+	peer.Int(f, &r.Memory)
+	for _, c := range r.connections {
+		for i := range c.consumers {
+			peer.Uint(f, &c.consumers[i].Number)
+		}
+	}
 }

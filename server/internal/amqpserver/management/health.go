@@ -38,7 +38,7 @@ func (r *request) checkAlive() (any, *refusal) {
 
 // checkAlarms passes if every node says that its disk takes messages.
 func (r *request) checkAlarms() (any, *refusal) {
-	c := r.takeCensus(question{}, false)
+	c := r.takeCensus(r.allNodes(), false)
 	for _, node := range slices.Sorted(maps.Keys(c.reports)) {
 		if alarm := c.reports[node].Alarm; alarm != "" {
 			return nil, unavailable("node %d: %s", node, alarm)

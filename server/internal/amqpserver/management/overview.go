@@ -4,49 +4,60 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/routing"
 	"balsa/server/internal/amqpserver"
+	"balsa/server/internal/flow"
 )
 
 // totals sums up some queues and exchanges. A sum is left out if a part of it is not known.
-func (r *request) totals(c *census, queues []*queue, exchanges []routing.Name) (lengths, stats object) {
+func (r *request) totals(t amqpserver.Traffic, queues []*queue, exchanges []routing.Name) (lengths, stats object) {
 	lengths, stats = object{}, object{}
-	sum, complete := length{}, true
-	var deliveries []amqpserver.QueueCounts
+	var ready, unacked int64
+	var deliveries flow.Counts
+	known, counted := true, true
 	for _, q := range queues {
 		if !r.mayCount(q) {
 			return lengths, stats
 		}
-		n, known := c.lengthOf(q)
-		sum.ready, sum.unacked, complete = sum.ready+n.ready, sum.unacked+n.unacked, complete && known
-		deliveries = append(deliveries, c.traffic.Queues[q.topic.Name])
+		ready, unacked, known, counted = ready+q.Ready, unacked+q.InFlight, known && q.Known, counted && q.counted
+		deliveries.Add(q.Counts)
 	}
-	if complete {
-		sum.addTo(lengths)
+	if known {
+		addLength(lengths, ready, unacked)
 	}
-	if len(c.traffic.Silent) > 0 {
+	if counted {
+		addDeliveries(stats, &deliveries)
+	}
+	if len(t.Silent) > 0 {
 		return lengths, stats
 	}
 	var in, returned, dropped routing.Count
 	for _, name := range exchanges {
-		e := c.traffic.Of(name)
+		e := t.Of(name)
 		in, returned, dropped = in.Plus(e.In), returned.Plus(e.Returned), dropped.Plus(e.Dropped)
 	}
 	addCount(stats, "publish", in)
 	addCount(stats, "return_unroutable", returned)
 	addCount(stats, "drop_unroutable", dropped)
-	addDeliveries(stats, deliveries...)
 	return lengths, stats
 }
 
-// overview has no rabbitmq_version: with it, clients would count on the whole API.
+// followedVersion is the release of RabbitMQ whose answers balsa follows. Monitors fail without it. Its
+// suffix is build metadata, which comparisons of semantic versions ignore.
+const followedVersion = "4.2.0+balsa"
+
 func (r *request) overview() (any, *refusal) {
 	queues := r.visibleQueues()
 	exchanges := r.visibleExchanges(r.visibleVHosts(queues))
-	c := r.takeCensus(question{topics: topicsOf(queues), connections: true}, true)
+	var traffic amqpserver.Traffic
+	var asking sync.WaitGroup
+	asking.Go(func() { traffic = r.measure(queues, true) })
+	c := r.takeCensus(r.allNodes(), true)
+	asking.Wait()
 	var consumers, connections, channels int64
 	for _, q := range queues {
 		consumers += r.countConsumers(q)
@@ -60,14 +71,14 @@ func (r *request) overview() (any, *refusal) {
 			connections, channels = connections+1, channels+conn.channels
 		}
 	}
-	if c.knowsConnections() {
+	if r.knowsConnections(c) {
 		counts["connections"], counts["channels"] = connections, channels
 	}
-	lengths, stats := r.totals(c, queues, exchanges)
+	lengths, stats := r.totals(traffic, queues, exchanges)
 	return r.single(object{
 		"product_name": "balsa", "product_version": r.Version(), "cluster_name": r.image.ClusterID,
 		"node": nodeName(r.Peers.Node()), "rates_mode": "basic", "disable_stats": false, "listeners": listeners,
-		"object_totals": counts, "queue_totals": lengths, "message_stats": stats,
+		"object_totals": counts, "queue_totals": lengths, "message_stats": stats, "rabbitmq_version": followedVersion,
 	})
 }
 
@@ -83,7 +94,7 @@ func (r *request) vhost() (any, *refusal)  { return r.single(r.describeVHosts()[
 
 func (r *request) describeVHosts() (rows []object) {
 	all := r.visibleQueues()
-	vhosts, c := r.visibleVHosts(all), r.takeCensus(question{topics: topicsOf(all)}, true)
+	vhosts, traffic := r.visibleVHosts(all), r.measure(all, true)
 	queues, exchanges := map[string][]*queue{}, map[string][]routing.Name{}
 	for _, q := range all {
 		queues[q.VHost] = append(queues[q.VHost], q)
@@ -92,7 +103,7 @@ func (r *request) describeVHosts() (rows []object) {
 		exchanges[name.VHost] = append(exchanges[name.VHost], name)
 	}
 	for _, vhost := range vhosts {
-		row, stats := r.totals(c, queues[vhost], exchanges[vhost])
+		row, stats := r.totals(traffic, queues[vhost], exchanges[vhost])
 		row["name"], row["message_stats"], row["tracing"] = vhost, stats, false
 		rows = append(rows, row)
 	}
@@ -103,13 +114,16 @@ func (r *request) describeNodes() (rows []object, _ *refusal) {
 	if refused := r.require(kmsg.ACLResourceTypeCluster, ""); refused != nil {
 		return nil, refused
 	}
-	c := r.takeCensus(question{}, false)
+	c := r.takeCensus(r.allNodes(), false)
 	for _, b := range r.image.SortedBrokers() {
 		row := object{"name": nodeName(b.ID), "type": "disc", "running": r.Alive(b.ID)} // release 0.4 has no report
 		if n, answers := c.reports[b.ID]; answers {
 			row["running"], row["uptime"], row["disk_free_alarm"] = true, n.UptimeMillis, n.Alarm != ""
 			if n.DiskFree >= 0 {
 				row["disk_free"] = n.DiskFree
+			}
+			if n.Memory > 0 {
+				row["mem_used"] = n.Memory
 			}
 		}
 		rows = append(rows, row)
@@ -125,12 +139,32 @@ func (r *request) nodes() (any, *refusal) {
 	return r.list(rows)
 }
 
-func (r *request) node() (any, *refusal) {
+func (r *request) findNode() (object, *refusal) {
 	rows, refused := r.describeNodes()
 	for _, row := range rows {
 		if row["name"] == r.path["node"] {
-			return r.single(row)
+			return row, nil
 		}
 	}
 	return nil, cmp.Or(refused, errNotFound)
 }
+
+func (r *request) node() (any, *refusal) {
+	row, refused := r.findNode()
+	if refused != nil {
+		return nil, refused
+	}
+	return r.single(row)
+}
+
+// nodeMemory has only the total. RabbitMQ's other fields are parts of Erlang's runtime.
+func (r *request) nodeMemory() (any, *refusal) {
+	row, refused := r.findNode()
+	if used, known := row["mem_used"]; known {
+		return object{"memory": object{"strategy": "allocated", "total": object{"allocated": used}}}, nil
+	}
+	return object{}, refused
+}
+
+// federationLinks is always empty, because balsa has no federation. Telegraf asks for it.
+func (r *request) federationLinks() (any, *refusal) { return r.list(nil) }

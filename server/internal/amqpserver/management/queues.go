@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,6 +14,8 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/internal/amqpserver"
+	"balsa/server/internal/flow"
+	"balsa/server/internal/queuestate"
 )
 
 // queue is a queue or a stream.
@@ -22,18 +25,14 @@ type queue struct {
 	topic    *cluster.Topic
 	declared *routing.Queue // nil: another front end has created it
 	stream   bool
-	sources  []*cluster.Topic // the other topics to which it subscribes
+
+	// measure sets these.
+	queuestate.Queue
+	counted bool // Counts are known
 }
 
 func (r *request) newQueue(name routing.Name, t *cluster.Topic) *queue {
-	q := &queue{Name: name, topic: t, declared: r.state.Queue(t.Name), stream: !r.Resolver.IsQueue(r.image, t.Name)}
-	for config := range r.image.GroupConfigs[t.Name] {
-		source, ok := strings.CutPrefix(config, cluster.ShareFilterPrefix)
-		if other := r.image.TopicsByName[source]; ok && other != nil && other != t && !q.stream {
-			q.sources = append(q.sources, other)
-		}
-	}
-	return q
+	return &queue{Name: name, topic: t, declared: r.state.Queue(t.Name), stream: !r.Resolver.IsQueue(r.image, t.Name)}
 }
 
 // nameOf returns the name by which AMQP reaches a topic. ok is false if there is none.
@@ -71,63 +70,48 @@ func compareNames(a, b routing.Name) int {
 	return cmp.Or(cmp.Compare(a.VHost, b.VHost), cmp.Compare(a.Name, b.Name))
 }
 
-// topicsOf returns the topics whose leaders know the lengths of some queues.
-func topicsOf(queues []*queue) (topics []string) {
-	for _, q := range queues {
-		topics = append(topics, q.topic.Name)
-		for _, source := range q.sources {
-			topics = append(topics, source.Name)
+// measure asks the leaders of some queues. It asks all nodes only for the deliveries of streams, or if the
+// caller wants their traffic.
+func (r *request) measure(queues []*queue, wantsTraffic bool) (traffic amqpserver.Traffic) {
+	topics := make([]*cluster.Topic, len(queues))
+	for i, q := range queues {
+		topics[i], wantsTraffic = q.topic, wantsTraffic || q.stream
+	}
+	var asking sync.WaitGroup
+	if wantsTraffic {
+		asking.Go(func() { traffic = r.Traffic(r.ctx) })
+	}
+	states := r.States.Ask(r.ctx, r.image, queuestate.Options{}, topics...)
+	asking.Wait()
+	for i, q := range queues {
+		if q.Queue, q.counted = states[i], states[i].Known && !states[i].OnlyLength; q.stream {
+			q.Counts, q.counted = traffic.Streams[q.topic.ID], len(traffic.Silent) == 0
 		}
 	}
-	return topics
+	return traffic
 }
 
-// length has the numbers of a queue, or the sum of several.
-type length struct {
-	ready, unacked int64
-	published      int64 // since the queue was created, by all front ends
+func addLength(row object, ready, unacked int64) {
+	row["messages"], row["messages_ready"], row["messages_unacknowledged"] = ready+unacked, ready, unacked
 }
 
-func (n length) addTo(row object) {
-	row["messages"], row["messages_ready"], row["messages_unacknowledged"] = n.ready+n.unacked, n.ready, n.unacked
-}
-
-// lengthOf sums up the partitions of a queue. known is false if the leader of one has not answered.
-func (c *census) lengthOf(q *queue) (n length, known bool) {
-	for _, t := range append([]*cluster.Topic{q.topic}, q.sources...) {
-		for p := range t.Partitions {
-			d, found := c.depths[cluster.TopicPartition{Topic: t.ID, Partition: int32(p)}]
-			if !found {
-				return length{}, false
-			}
-			i := slices.IndexFunc(d.Groups, func(g GroupDepth) bool { return g.Group == q.topic.Name })
-			if i >= 0 && !q.stream {
-				n.ready, n.unacked = n.ready+d.Groups[i].Ready, n.unacked+d.Groups[i].Unacked
-			} else if t == q.topic { // as the answer to queue.declare
-				n.ready += d.End - d.Start
-			}
-			if t == q.topic {
-				n.published += d.End
-			}
-		}
-	}
-	return n, true
-}
+// group returns the group on which a user needs a right to see the numbers of a queue.
+func (q *queue) group() string { return cmp.Or(q.Group, q.topic.Name) }
 
 // mayCount says whether the user may know the length of a queue, which is that of its group.
 func (r *request) mayCount(q *queue) bool {
-	return q.stream || r.rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, q.topic.Name)
+	return q.stream || r.rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, q.group())
 }
 
-// requireLength refuses an answer without the length of a queue. KEDA would take the queue for empty,
-// and stop its workers.
-func (r *request) requireLength(c *census, q *queue) *refusal {
-	if !r.mayCount(q) {
-		return r.require(kmsg.ACLResourceTypeGroup, q.topic.Name)
-	}
-	if _, known := c.lengthOf(q); !known {
+// requireLength refuses an answer without the length and the rates of a queue. KEDA would take the queue
+// for idle, and stop its workers.
+func (r *request) requireLength(q *queue) *refusal {
+	if !q.Known {
 		return unavailable("the length of %s is not known, because no leader of it answers: "+
 			"see `balsa cluster status`", q.AsQueue())
+	}
+	if !r.mayCount(q) {
+		return r.require(kmsg.ACLResourceTypeGroup, q.group())
 	}
 	return nil
 }
@@ -142,11 +126,15 @@ func (r *request) queue() (any, *refusal) {
 		return nil, errNotFound
 	}
 	q := r.newQueue(name, t)
-	c := r.takeCensus(question{topics: topicsOf([]*queue{q})}, true)
-	if refused := r.requireLength(c, q); refused != nil {
+	r.measure([]*queue{q}, false)
+	if refused := r.requireLength(q); refused != nil {
 		return nil, refused
 	}
-	return r.single(r.describeQueue(c, q))
+	row := r.describeQueue(q)
+	if details := r.nameSoleConsumers([]*queue{q}, []object{row}); details != nil {
+		row["consumer_details"] = details
+	}
+	return r.single(row)
 }
 
 func (r *request) queues() (any, *refusal) {
@@ -159,19 +147,21 @@ func (r *request) queues() (any, *refusal) {
 	if refused != nil {
 		return nil, refused
 	}
-	c, rows := r.takeCensus(question{topics: topicsOf(kept)}, true), make([]object, len(kept))
+	r.measure(kept, false)
+	rows := make([]object, len(kept))
 	for i, q := range kept {
 		if l.name != "" { // an autoscaler adds them up
-			if refused := r.requireLength(c, q); refused != nil {
+			if refused := r.requireLength(q); refused != nil {
 				return nil, refused
 			}
 		}
-		rows[i] = r.describeQueue(c, q)
+		rows[i] = r.describeQueue(q)
 	}
+	r.nameSoleConsumers(kept, rows)
 	return l.answer(rows, len(all)), nil
 }
 
-func (r *request) describeQueue(c *census, q *queue) object {
+func (r *request) describeQueue(q *queue) object {
 	row := object{
 		"name": q.Name.Name, "vhost": q.VHost, "type": "classic", "durable": true, "auto_delete": false,
 		"exclusive": q.declared.IsExclusive(), "arguments": amqp.Table{}, "state": "running",
@@ -186,30 +176,23 @@ func (r *request) describeQueue(c *census, q *queue) object {
 	} else if q.declared.Quorum() {
 		row["type"] = "quorum"
 	}
-	if d, found := c.depths[cluster.TopicPartition{Topic: q.topic.ID}]; found && len(q.topic.Partitions) == 1 {
-		row["node"] = nodeName(d.leader)
-	}
-	n, known := c.lengthOf(q)
-	if !known {
+	if !q.Known {
 		row["state"] = "down"
+	} else if len(q.topic.Partitions) == 1 {
+		row["node"] = nodeName(q.Leader)
 	}
 	if !r.mayCount(q) {
 		return row
 	}
 	stats := object{}
-	if known {
-		n.addTo(row)
-		stats["publish"] = n.published
+	if q.Known {
+		addLength(row, q.Ready, q.InFlight)
 	}
-	// The history has the rate of all front ends, but is slower, and knows a new queue only after 20 s.
-	// The two totals are read at slightly different times.
-	if own := c.traffic.Queues[q.topic.Name].Published; known && own.Total+own.Recent/10 >= n.published {
-		stats["publish_details"] = object{"rate": own.Rate()}
-	} else if rate, known := r.PublishRate(q.topic); known {
-		stats["publish_details"] = object{"rate": rate}
+	if q.Known && !q.OnlyLength {
+		addCount(stats, "publish", q.Published)
 	}
-	if len(c.traffic.Silent) == 0 {
-		addDeliveries(stats, c.traffic.Queues[q.topic.Name])
+	if q.counted {
+		addDeliveries(stats, &q.Counts)
 	}
 	row["message_stats"] = stats
 	return row
@@ -222,22 +205,14 @@ func (r *request) countConsumers(q *queue) (n int64) {
 	return n
 }
 
-func addDeliveries(stats object, queues ...amqpserver.QueueCounts) {
-	var sum amqpserver.QueueCounts
-	for _, q := range queues {
-		sum = amqpserver.QueueCounts{
-			Delivered: sum.Delivered.Plus(q.Delivered), DeliveredNoAck: sum.DeliveredNoAck.Plus(q.DeliveredNoAck),
-			Got: sum.Got.Plus(q.Got), GotNoAck: sum.GotNoAck.Plus(q.GotNoAck),
-			Redelivered: sum.Redelivered.Plus(q.Redelivered), Acknowledged: sum.Acknowledged.Plus(q.Acknowledged),
-		}
-	}
-	addCount(stats, "deliver", sum.Delivered)
-	addCount(stats, "deliver_no_ack", sum.DeliveredNoAck)
-	addCount(stats, "get", sum.Got)
-	addCount(stats, "get_no_ack", sum.GotNoAck)
-	addCount(stats, "deliver_get", sum.Delivered.Plus(sum.DeliveredNoAck).Plus(sum.Got).Plus(sum.GotNoAck))
-	addCount(stats, "redeliver", sum.Redelivered)
-	addCount(stats, "ack", sum.Acknowledged)
+func addDeliveries(stats object, c *flow.Counts) {
+	addCount(stats, "deliver", c[flow.Delivered])
+	addCount(stats, "deliver_no_ack", c[flow.DeliveredNoAck])
+	addCount(stats, "get", c[flow.Got])
+	addCount(stats, "get_no_ack", c[flow.GotNoAck])
+	addCount(stats, "deliver_get", c.Deliveries())
+	addCount(stats, "redeliver", c[flow.Redelivered])
+	addCount(stats, "ack", c[flow.Acknowledged])
 }
 
 func addCount(stats object, name string, c routing.Count) {

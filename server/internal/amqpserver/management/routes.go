@@ -22,6 +22,8 @@ var routes = []struct {
 	{"cluster-name", (*request).clusterName},
 	{"nodes", (*request).nodes},
 	{"nodes/:node", (*request).node},
+	{"nodes/:node/memory", (*request).nodeMemory},
+	{"federation-links", (*request).federationLinks},
 	{"connections", (*request).connections},
 	{"consumers", (*request).consumers},
 	{"consumers/:vhost", (*request).consumers},

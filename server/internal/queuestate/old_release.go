@@ -1,0 +1,96 @@
+package queuestate
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"balsa/internal/rules/queueing"
+	"balsa/raft"
+	"balsa/server/cluster"
+)
+
+// A leader of release 0.5 knows neither rates nor use. It tells its offsets, and the length of a group
+// whose name the caller knows.
+
+// IsOldRelease says whether a call has failed because the other node may run release 0.5.
+func IsOldRelease(image *cluster.Image, err error) bool {
+	remote, ok := errors.AsType[*raft.RemoteError](err)
+	return ok && strings.HasPrefix(remote.Text, "no service ") &&
+		image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel
+}
+
+func (s *Service) askOldLeader(ctx context.Context, questions []question) answers {
+	all := make(answers, len(questions))
+	var asking errgroup.Group
+	asking.SetLimit(maxAtOnce)
+	for i, q := range questions {
+		a := &all[i]
+		if a.known, a.onlyLength = true, true; q.group == "" {
+			continue
+		}
+		asking.Go(func() error {
+			n := s.Shares.Describe(ctx, q.group, false, []cluster.TopicPartition{q.TopicPartition})[0]
+			if a.known = n.Err == nil; a.known && n.Start >= 0 {
+				ready := max(n.Lag-n.InFlight-n.Delayed, 0)
+				a.groups = []group{{name: q.group, length: Length{ready, n.InFlight, n.Delayed, n.DeadLettering}}}
+			}
+			return nil
+		})
+	}
+	_ = asking.Wait() // no function fails
+	if !slices.ContainsFunc(all, func(a answer) bool { return a.known && len(a.groups) == 0 }) {
+		return all // Extents asks every node for all its partitions
+	}
+	extents := s.Extents(ctx)
+	for i, q := range questions {
+		e, found := extents[q.TopicPartition]
+		all[i].known, all[i].stored = all[i].known && found, int64(e.End-e.Start)
+	}
+	return all
+}
+
+// OldDepth has the numbers of a partition for the management API of release 0.5.
+type OldDepth struct {
+	cluster.TopicPartition
+
+	Epoch      int32
+	Start, End int64
+	Groups     []OldGroup
+}
+
+// OldGroup is a group of an OldDepth.
+type OldGroup struct {
+	Name            string
+	Ready, InFlight int64
+}
+
+// OldDepths describes the partitions of some topics that this node leads, with the groups that have the
+// name of one of these topics.
+func (s *Service) OldDepths(topics []string) (all []OldDepth) {
+	wanted, deadline := map[string]bool{}, time.Now().Add(maxCounting/2)
+	for _, name := range topics {
+		wanted[name] = true
+	}
+	for _, p := range s.Partitions.Partitions() {
+		term := p.Leadership()
+		if !wanted[p.Topic] || !p.Leads() {
+			continue
+		}
+		start, end, _ := p.Offsets()
+		one := OldDepth{p.TopicPartition(), int32(term.Epoch), int64(start), int64(end), nil}
+		for _, d := range p.Delivery().CountDepths("", true, deadline) {
+			if wanted[d.Group] {
+				one.Groups = append(one.Groups, OldGroup{d.Group, d.Waiting, d.InFlight})
+			}
+		}
+		if p.Leadership() == term {
+			all = append(all, one)
+		}
+	}
+	return all
+}
