@@ -26,7 +26,7 @@ func validateAs(t *testing.T, records []batch.Record, o batch.BuildOptions) (sen
 	if sent, err = batch.BuildRecords(records, o); err != nil {
 		t.Fatal(err)
 	}
-	stored, _, err = p.validate(sent, produceOptions{mayWrite: func(topic string) bool { return topic == "own" }})
+	stored, _, err = p.validate(sent, &produceOptions{mayWrite: func(topic string) bool { return topic == "own" }})
 	return sent, stored, err
 }
 
