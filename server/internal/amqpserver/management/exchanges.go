@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
+	"iter"
 	"maps"
 	"net/url"
 	"slices"
@@ -99,10 +100,11 @@ func describeExchange(e *routing.Exchange, traffic amqpserver.Traffic) object {
 // As in RabbitMQ, the default exchange has one for each queue.
 func (r *request) bindings() (any, *refusal) {
 	var all []*routing.Binding
-	for _, q := range r.visibleQueues() {
-		all = append(all, &routing.Binding{Source: q.Sibling(""), Destination: q.Name.Name, Key: q.Name.Name})
+	queues, stored := r.bindingScope()
+	for _, name := range queues {
+		all = append(all, &routing.Binding{Source: name.Sibling(""), Destination: name.Name, Key: name.Name})
 	}
-	for b := range r.state.Bindings() {
+	for b := range stored {
 		if r.inVHost(b.Source.VHost) && routing.Visible(b, r.rights) {
 			all = append(all, b)
 		}
@@ -122,6 +124,22 @@ func (r *request) bindings() (any, *refusal) {
 		}
 	}
 	return r.list(rows)
+}
+
+// bindingScope returns the queues and the stored bindings that a route may ask for. Monitors ask for the
+// bindings of each queue, so that must not visit the other queues.
+func (r *request) bindingScope() (queues []routing.Name, stored iter.Seq[*routing.Binding]) {
+	if _, named := r.path["queue"]; named {
+		topic := r.name("queue").Topic()
+		if name, visible := r.visibleName(topic); visible && r.image.TopicsByName[topic] != nil {
+			queues = append(queues, name)
+		}
+		return queues, r.state.BindingsTo(topic)
+	}
+	for _, q := range r.visibleQueues() {
+		queues = append(queues, q.Name)
+	}
+	return queues, r.state.Bindings()
 }
 
 func (r *request) asksFor(b *routing.Binding) bool {

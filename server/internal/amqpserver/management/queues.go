@@ -53,17 +53,23 @@ func nameOf(topology routing.Topology, topic string) (_ routing.Name, ok bool) {
 // visibleQueues returns the queues of all front ends, and the streams that AMQP has declared or bound.
 func (r *request) visibleQueues() (all []*queue) {
 	for topic, t := range r.image.TopicsByName {
-		listed := r.state.Queue(topic) != nil || r.Resolver.IsQueue(r.image, topic)
-		for range r.state.BindingsTo(topic) {
-			listed = true
-			break
-		}
-		if name, ok := nameOf(r.state.Topology, topic); listed && ok && r.inVHost(name.VHost) && r.sees(name) {
+		if name, visible := r.visibleName(topic); visible {
 			all = append(all, r.newQueue(name, t))
 		}
 	}
 	slices.SortFunc(all, func(a, b *queue) int { return compareNames(a.Name, b.Name) })
 	return all
+}
+
+// visibleName returns the name of a topic, if it is one of visibleQueues.
+func (r *request) visibleName(topic string) (_ routing.Name, visible bool) {
+	listed := r.state.Queue(topic) != nil || r.Resolver.IsQueue(r.image, topic)
+	for range r.state.BindingsTo(topic) {
+		listed = true
+		break
+	}
+	name, ok := nameOf(r.state.Topology, topic)
+	return name, listed && ok && r.inVHost(name.VHost) && r.sees(name)
 }
 
 func compareNames(a, b routing.Name) int {
