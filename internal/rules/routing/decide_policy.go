@@ -173,7 +173,7 @@ func (t Topology) PolicyOf(entry Entry) amqp.Table {
 func (p *planner) putNew(entry Entry) *amqp.Error {
 	next, err := p.WithPolicies(WithoutApplied(entry))
 	if err == nil {
-		p.put(next)
+		p.putGoverned(next)
 	}
 	return err
 }
