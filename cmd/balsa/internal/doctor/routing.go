@@ -58,4 +58,6 @@ func (e *examination) judgeRouting() (found []finding) {
 	return conclude("amqp", "", found)
 }
 
-func problems(h *protocol.RoutingHealth) int { return len(h.Dormant) + len(h.DeadEnds) + len(h.Overlaps) }
+func problems(h *protocol.RoutingHealth) int {
+	return len(h.Dormant) + len(h.DeadEnds) + len(h.Overlaps)
+}
