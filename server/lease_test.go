@@ -68,3 +68,26 @@ func TestIsolationDeletesNoDurableQueue(t *testing.T) {
 		}
 	})
 }
+
+func TestDirectReplyWaitsForANodeWithALease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const replyTo = "amq.rabbitmq.reply-to"
+		d := newDistantCluster(t)
+		s := d.nodes[d.nodes[0].leaders.Controller()%3]
+		requester, responder := d.connect(s), d.connect(d.nodes[s.node%3])
+		requester.Do(&amqp.QueueDeclare{Queue: "rpc"}, &amqp.BasicConsume{Queue: replyTo, NoAck: true})
+		properties := map[amqp.Property]string{amqp.ReplyTo: replyTo}
+		d.must(requester.Publish(amqpclient.Message{Key: "rpc", Properties: properties}))
+		request := responder.Do(&amqp.BasicGet{Queue: "rpc"})
+		address := request.Properties.Get(amqp.ReplyTo)
+		time.Sleep(time.Second)
+		d.silent.Store(int32(s.node))
+		for d.nodes[s.node%3].leaders.Alive(s.node) {
+			time.Sleep(roundTrip)
+		}
+		responder.Do(&amqp.QueueDeclare{Queue: address, Passive: true})
+		time.AfterFunc(roundTrip, func() { d.silent.Store(0) })
+		d.must(responder.Publish(amqpclient.Message{Key: address, Body: "reply"}))
+		d.wantDelivery(requester, "reply")
+	})
+}

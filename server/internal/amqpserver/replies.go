@@ -79,7 +79,8 @@ func (c *conn) findRequester(address string) *amqp.Error {
 // maxReplyBytes bounds one call, unless a single reply is larger.
 const maxReplyBytes = 1 << 20
 
-// sendReplies passes direct replies to the node of their requester.
+// sendReplies passes direct replies to the node of their requester. It waits for a silent node while that has
+// its lease. It repeats no call, because the requester may have got the replies.
 func (s *Server) sendReplies(_ string, batch []*publishing) {
 	node, _ := requesterNode(&batch[0].Message)
 	for len(batch) > 0 {
@@ -89,6 +90,7 @@ func (s *Server) sendReplies(_ string, batch []*publishing) {
 			request = append(request, reply{p.channel.conn.vhost, p.Key, p.Properties.Encode(), p.Body})
 			bytes += p.bytes
 		}
+		timers.FollowLeader(s.life, sweepWait, func() bool { return !s.Alive(node) && s.Push.Lives(node) })
 		outcomes, err := s.callRequesters(s.life, node, request)
 		for i, p := range batch[:len(request)] {
 			c := p.channel.conn
