@@ -50,6 +50,16 @@ func (d *Decision) Outcome() (settled, failed bool) {
 	return settled, slices.ContainsFunc(proposals, Proposal.Failed)
 }
 
+// Proposed returns the decisions about a group that are on their way into the log, without the deferred ones.
+func (e *Engine) Proposed(group string) *Decision {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if s := e.partitions[group]; s != nil {
+		return &Decision{proposals: slices.Clone(s.inFlight)}
+	}
+	return &Decision{}
+}
+
 // decisionsInFlight returns the decisions of s that may not be committed yet. The caller holds
 // e.mu.
 func (s *sharePartition) decisionsInFlight() *Decision {

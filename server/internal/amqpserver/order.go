@@ -103,7 +103,7 @@ func (ch *channel) resume(from *push.Session, upTo uint64) {
 func (ch *channel) startSettlements(all ...settlement) {
 	var others []settlement
 	for _, s := range all {
-		if s.kind != queue.Accept || !s.from.Accept(s.delivery) {
+		if s.kind != queue.Accept || !s.from.Accept(s.delivery, ch.confirms.published > 0) {
 			others = append(others, s)
 			continue
 		}

@@ -18,6 +18,9 @@ import (
 // answers without waiting for their commit. They share an entry with the group's next decision. A later
 // answer confirms the commit. In any doubt the session recalls them, and its consumer repeats them as a
 // ShareAcknowledge request: accepting a record twice changes nothing.
+//
+// While the leader has enough credit, it answers only when the entries that it has in flight anyway are
+// committed. The next acknowledgements gather meanwhile, so a busy queue gets one call for each commit.
 
 // Ack is the acknowledgement of a held message.
 type Ack interface{ Held() Lock }
@@ -40,18 +43,19 @@ type acks struct {
 	unsent, sent []Ack
 	total        int64  // that were sent in this epoch
 	unknownTo    uint64 // the lease at a leader of release 0.5, which takes none
+	awaited      bool   // see Accept
 	watched      bool   // the session is in Service.unconfirmed
 	fresh        bool   // it has called the leader since the last tick
 	due          bool   // it must call, to learn of the commit
 }
 
 // Accept begins to acknowledge a message. If it returns false, the caller must send a ShareAcknowledge
-// request instead.
-func (s *Session) Accept(a Ack) bool {
+// request instead. awaited says that something may wait until the acknowledgement is Applied.
+func (s *Session) Accept(a Ack, awaited bool) bool {
 	if at := s.place.Load(); at == nil || s.detached || s.closing || at.lease == s.acks.unknownTo {
 		return false
 	}
-	s.acks.unsent = append(s.acks.unsent, a)
+	s.acks.unsent, s.acks.awaited = append(s.acks.unsent, a), awaited
 	s.start()
 	return true
 }
@@ -68,9 +72,10 @@ func (s *Session) Recall() {
 }
 
 // sendAcks sends an update with the unsent acknowledgements.
-func (s *Session) sendAcks(at *place, u update) (err error) {
+func (s *Session) sendAcks(at *place) (err error) {
 	a := &s.acks
-	request := acceptance{update: u, locks: make([]Lock, len(a.unsent))}
+	request := acceptance{patient: !a.awaited && !s.lacksCredit(), locks: make([]Lock, len(a.unsent))}
+	request.update, _ = s.nextUpdate()
 	for i, ack := range a.unsent {
 		request.locks[i] = ack.Held()
 	}
@@ -83,7 +88,7 @@ func (s *Session) sendAcks(at *place, u update) (err error) {
 	if errors.Is(err, peer.ErrNoService) {
 		a.unknownTo = at.lease
 		s.Recall()
-		_, err = s.call(ctx, at.node, u)
+		_, err = s.call(ctx, at.node, request.update)
 		return err
 	}
 	if err = cmp.Or(err, answer.err); err != nil || len(a.sent) == 0 { // they may have been recalled meanwhile
@@ -136,7 +141,7 @@ func confirmAcks(sessions []*Session) {
 }
 
 // serveAcceptance answers sendAcks, on the leader of the partition.
-func (s *Service) serveAcceptance(_ context.Context, from raft.NodeID, a acceptance) (accepted, error) {
+func (s *Service) serveAcceptance(ctx context.Context, from raft.NodeID, a acceptance) (accepted, error) {
 	_, p, err := s.admitUpdate(from, &a.update)
 	if err != nil || p == nil {
 		return accepted{err: cmp.Or[error](err, kerr.ShareSessionNotFound)}, nil
@@ -144,6 +149,9 @@ func (s *Service) serveAcceptance(_ context.Context, from raft.NodeID, a accepta
 	committed, err := p.acknowledge(&a)
 	if err == nil && (a.grant.number > 0 || a.ask > 0) && !p.update(&a.update) {
 		err = kerr.ShareSessionNotFound
+	}
+	if err == nil && a.patient {
+		_ = p.engine.Proposed(p.group).Wait(ctx) // the next call finds a failure
 	}
 	return accepted{err, committed}, nil
 }

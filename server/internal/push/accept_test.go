@@ -19,7 +19,7 @@ func (c *client) accept() (taken bool) {
 	c.Lock()
 	defer c.Unlock()
 	for _, l := range c.held {
-		taken = c.session.Accept(ackOf(l))
+		taken = c.session.Accept(ackOf(l), false)
 	}
 	c.held = nil
 	return taken

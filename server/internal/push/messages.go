@@ -63,7 +63,8 @@ type updated struct {
 // acceptance is the update of an attached session, with the records that its consumer has finished.
 type acceptance struct {
 	update
-	locks []Lock
+	locks   []Lock
+	patient bool // the answer may wait for a commit that is under way
 }
 
 type accepted struct {
@@ -150,6 +151,7 @@ func (u *updated) Fields(f *peer.Fields) {
 func (a *acceptance) Fields(f *peer.Fields) {
 	a.update.Fields(f)
 	lockFields(f, &a.locks)
+	f.Bool(&a.patient)
 }
 
 // Fields implements peer.Message.

@@ -39,8 +39,8 @@ func messages() []messagetest.Example {
 			Message: &receipt{true, 1, grant{2, 3}, []int64{4}, []int64{5}, []int64{6}},
 		},
 		{
-			Name: "acceptance", Hex: "01000000000000000000000000000000000000016d020464000001d80404",
-			Message: &acceptance{update{incarnation: session, grant: grant{4, 50}}, locks},
+			Name: "acceptance", Hex: "01000000000000000000000000000000000000016d020464000001d8040401",
+			Message: &acceptance{update{incarnation: session, grant: grant{4, 50}}, locks, true},
 		},
 		{Name: "accepted", Hex: "01940106", Message: &accepted{kerr.FencedLeaderEpoch, 3}},
 		{Name: "renewal", Hex: "01020000000000000002000000000000000304", Message: &renewal{process{1, 2}, 3, 4}},

@@ -119,10 +119,14 @@ func (s *Service) Open(c SessionConfig) *Session {
 // Refresh tells the leader that the consumer's Demand may have grown. While the leader has more than half of
 // it, the credit waits for the next receipt or acknowledgement.
 func (s *Session) Refresh() {
-	d, unused := s.demand(), int(s.granted.limit-s.taken)
-	if d.Messages > 0 && (d.Once && !s.asking || !d.Once && 2*unused <= d.Messages) {
+	if s.lacksCredit() {
 		s.start()
 	}
+}
+
+func (s *Session) lacksCredit() bool {
+	d, unused := s.demand(), int(s.granted.limit-s.taken)
+	return d.Messages > 0 && (d.Once && !s.asking || !d.Once && 2*unused <= d.Messages)
 }
 
 func (s *Session) demand() Demand {

@@ -107,12 +107,11 @@ func (s *Session) call(ctx context.Context, node raft.NodeID, u update) (answer 
 // sendUpdate returns false if the leader knows the demand and the acknowledgements already.
 func (s *Session) sendUpdate() bool {
 	var err error
-	switch u, isNew := s.nextUpdate(); {
-	case len(s.acks.unsent) > 0 || s.acks.due:
-		err = s.sendAcks(s.place.Load(), u)
-	case isNew:
+	if len(s.acks.unsent) > 0 || s.acks.due {
+		err = s.sendAcks(s.place.Load())
+	} else if u, isNew := s.nextUpdate(); isNew {
 		_, err = s.call(s.calls, s.place.Load().node, u)
-	default:
+	} else {
 		return false
 	}
 	if err != nil {
