@@ -183,7 +183,8 @@ func TestSingleActiveConsumerWithAHigherPriorityTakesOver(t *testing.T) {
 		d := newDistantCluster(t)
 		low, high, publisher := d.connect(d.nodes[0]), d.connect(d.nodes[1]), d.connect(d.nodes[2])
 		arguments := amqp.Table{}.With("x-queue-type", "quorum").With("x-single-active-consumer", true)
-		low.Do(&amqp.QueueDeclare{Queue: "jobs", Durable: true, Arguments: arguments}, &amqp.BasicConsume{Queue: "jobs"})
+		low.Do(&amqp.QueueDeclare{Queue: "jobs", Durable: true, Arguments: arguments})
+		low.Do(&amqp.BasicConsume{Queue: "jobs"})
 		send := func(body string) {
 			d.must(publisher.Publish(amqpclient.Message{Key: "jobs", Body: body}))
 			time.Sleep(time.Second)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
 )
 
 // transaction has the publishes and acknowledgements that wait for tx.commit. As in RabbitMQ, a
@@ -79,7 +78,7 @@ func (ch *channel) settleBefore(p *publishing, n int) {
 	}
 	image := ch.server.Machine.Image()
 	for _, queue := range p.route.Queues {
-		t := image.TopicsByName[routing.Name{VHost: ch.conn.vhost, Name: queue}.Topic()]
+		t := image.TopicsByName[ch.conn.resolve(queue).Topic()]
 		if t == nil || !ch.server.Resolver.TopicConfig(image, t).DeduplicateUntilDone {
 			continue
 		}
