@@ -133,7 +133,7 @@ func (e *expiry) decide(
 	defer e.mu.Unlock()
 	for i, t := range due {
 		q, state := e.queues[t.Name], states[i]
-		if !state.Known || state.OnlyLength || now.Sub(asked) > maxExpiryGap {
+		if !state.Known || state.Old || now.Sub(asked) > maxExpiryGap {
 			q.postpone(now)
 			continue
 		}

@@ -57,7 +57,7 @@ func TestExpiry(t *testing.T) {
 		"a declaration":    {at6: func(w *expiryWorld) { _, _ = w.serveRenewal(t.Context(), 1, "q") }, want: 16},
 		"a consumer":       {at6: func(w *expiryWorld) { w.put(&routing.Consumer{Queue: w.entry.Name}) }, want: never},
 		"a silent leader":  {at6: func(w *expiryWorld) { w.state.Known = false }, want: never},
-		"a leader of 0.5":  {at6: func(w *expiryWorld) { w.state.OnlyLength = true }, want: never},
+		"a leader of 0.5":  {at6: func(w *expiryWorld) { w.state.Old = true }, want: never},
 		"no controller":    {at6: func(w *expiryWorld) { w.follower = true }, want: never},
 		"no group yet":     {at6: func(w *expiryWorld) { w.state.Group = "" }, want: 40},
 		"a paused process": {at6: func(*expiryWorld) { time.Sleep(20 * time.Second) }, want: 36},

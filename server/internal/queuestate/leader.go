@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"balsa/internal/rules/routing"
 	"balsa/raft"
 	"balsa/server/partition"
 )
@@ -57,12 +58,16 @@ func (s *Service) serve(ctx context.Context, _ raft.NodeID, req request) (answer
 func answerFor(p *partition.Partition, q question, deadline time.Time) answer {
 	activity, now := p.Delivery().Activity(), time.Now()
 	start, end, _ := p.Offsets()
-	a := answer{stored: int64(end - start), published: activity.Published(now)}
-	a.published.Total = int64(end) // all replicas agree on it, and it survives a restart
+	a := answer{stored: int64(end - start), published: publishedTo(p)}
 	for _, d := range p.Delivery().CountDepths(q.group, q.orOthers, deadline) {
 		a.groups = append(a.groups, group{
 			d.Group, Length{d.Waiting, d.InFlight, d.Delayed, d.DeadLettering}, activity.Of(d.Group, now),
 		})
 	}
 	return a
+}
+
+func publishedTo(p *partition.Partition) routing.Count {
+	_, end, _ := p.Offsets() // all replicas agree on it, and it survives a restart
+	return routing.Count{Total: int64(end), Recent: p.Delivery().Activity().Published(time.Now()).Recent}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // A leader of release 0.5 knows neither rates nor use. It tells its offsets, and the length of a group
-// whose name the caller knows.
+// whose name the caller knows. The rates come from the caller's own replica, if it has one.
 
 // IsOldRelease says whether a call has failed because the other node may run release 0.5.
 func IsOldRelease(image *cluster.Image, err error) bool {
@@ -30,7 +30,8 @@ func (s *Service) askOldLeader(ctx context.Context, questions []question) answer
 	asking.SetLimit(maxAtOnce)
 	for i, q := range questions {
 		a := &all[i]
-		if a.known, a.onlyLength = true, true; q.group == "" {
+		if a.known, a.old = true, true; q.group == "" {
+			s.addOwnCounts(a, q)
 			continue
 		}
 		asking.Go(func() error {
@@ -39,6 +40,7 @@ func (s *Service) askOldLeader(ctx context.Context, questions []question) answer
 				ready := max(n.Lag-n.InFlight-n.Delayed, 0)
 				a.groups = []group{{name: q.group, length: Length{ready, n.InFlight, n.Delayed, n.DeadLettering}}}
 			}
+			s.addOwnCounts(a, q)
 			return nil
 		})
 	}
@@ -52,6 +54,17 @@ func (s *Service) askOldLeader(ctx context.Context, questions []question) answer
 		all[i].known, all[i].stored = all[i].known && found, int64(e.End-e.Start)
 	}
 	return all
+}
+
+func (s *Service) addOwnCounts(a *answer, q question) {
+	p, err := s.Partitions.Get(q.Topic, q.Partition)
+	if a.onlyLength = err != nil || q.orOthers && len(a.groups) == 0; a.onlyLength {
+		return
+	}
+	a.published = publishedTo(p)
+	for i := range a.groups {
+		a.groups[i].counts = p.Delivery().Activity().Of(q.group, time.Now())
+	}
 }
 
 // OldDepth has the numbers of a partition for the management API of release 0.5.
