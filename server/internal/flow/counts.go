@@ -65,7 +65,7 @@ type Counter struct {
 	mu        sync.Mutex // guards the fields below
 	replaying bool
 	published Meter
-	groups    map[string]*[kinds]Meter // only those that had a delivery
+	groups    map[string]*[kinds]Meter // a group has no entry before its first delivery
 }
 
 // SetReplaying says whether the following entries are old, as while a replica catches up. Old entries
