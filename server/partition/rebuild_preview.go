@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"sync/atomic"
+	"time"
 
 	"balsa/internal/archive/catalog"
 	"balsa/log"
@@ -71,8 +72,8 @@ func NewPreview(ctx context.Context, c PreviewConfig) (*Preview, error) {
 
 // detachedMachine returns the machine of a log that belongs to no Raft group.
 func detachedMachine(ctx context.Context, plog *log.Log) *machine {
-	p := &Partition{plog: plog, changes: new(atomic.Uint64)}
-	p.machine, p.delivery = newMachine(p), delivery.New(ctx, delivery.Config{Log: deliveryLog{p}})
+	p := &Partition{plog: plog, changes: new(atomic.Uint64), now: time.Now}
+	p.machine, p.delivery = newMachine(p), delivery.New(ctx, delivery.Config{Log: deliveryLog{p}, Now: p.now})
 	return p.machine
 }
 
