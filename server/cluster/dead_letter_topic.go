@@ -36,7 +36,12 @@ func (r *Resolver) DeadLetterTopics(img *Image, group string) []string {
 	if topic := img.GroupConfigs[group][ConfigDeadLetterTopic]; topic != "" {
 		return []string{topic}
 	}
-	topics := img.Routing.DeadLetterQueues(img.Routing.Queue(group))
+	topics := img.Routing.DeadLetterQueues(img.Routing.Queue(group), func(topic string) string {
+		if t := img.TopicsByName[topic]; t != nil {
+			return t.Configs[queueing.ConfigRole]
+		}
+		return ""
+	})
 	return slices.DeleteFunc(topics, func(topic string) bool { return !r.IsQueue(img, topic) })
 }
 

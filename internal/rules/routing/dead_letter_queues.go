@@ -1,17 +1,19 @@
 package routing
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"balsa/internal/rules/queueing"
 )
 
 // maxSearchSteps bounds DeadLetterQueues, which each scrape of the metrics calls for every queue.
 const maxSearchSteps = 1000
 
 // DeadLetterQueues returns the topics in which the dead letters of a queue come to rest behind its
-// dead-letter exchange, sorted. Some may not exist. q may be nil.
-func (t Topology) DeadLetterQueues(q *Queue) (topics []string) {
+// dead-letter exchange, sorted. Some may not exist. q may be nil. role returns a topic's value of
+// queueing.ConfigRole.
+func (t Topology) DeadLetterQueues(q *Queue, role func(topic string) string) (topics []string) {
 	name, _, ok := q.DeadLetterExchange()
 	exchange := t.Exchange(name)
 	if !ok || exchange == nil {
@@ -20,28 +22,22 @@ func (t Topology) DeadLetterQueues(q *Queue) (topics []string) {
 	r := router{topology: t, keys: t.deadLetterKeys(q), steps: maxSteps - maxSearchSteps}
 	route, _ := r.route(exchange) // it is empty after too many steps
 	for _, queue := range route.Queues {
-		if to := name.Sibling(queue); to != q.Name && r.keepsDeadLetters(to, q) {
-			topics = append(topics, to.Topic())
+		switch topic := name.Sibling(queue).Topic(); {
+		case queue == q.Name.Name || role(topic) == queueing.RoleWork:
+		case role(topic) == queueing.RoleDeadLetters || r.keepsDeadLetters(topic, q):
+			topics = append(topics, topic)
 		}
 	}
 	slices.Sort(topics)
 	return topics
 }
 
-// deadLetterName matches the usual names of dead-letter queues.
-var deadLetterName = regexp.MustCompile(`(?i)dead|dlq|dlx|error|expire|fail|park|poison|reject`)
-
 // keepsDeadLetters tells a dead-letter queue from a retry queue, and from a work queue behind a delay
-// queue. AMQP declares all three alike, so where the topology leaves a doubt, the name decides.
-func (r *router) keepsDeadLetters(name Name, source *Queue) bool {
-	t, topic := r.topology, name.Topic()
-	passesOn, consumed := t.Queue(topic).passesOn(source), t.InUse(topic)
-	delays := source.hasTTL() && !t.InUse(source.Name.Topic())
-	if passesOn && t.Queue(topic).hasTTL() || delays && consumed {
-		return false
-	}
-	doubtful := passesOn || delays || consumed || r.hasOtherBindings(topic, source)
-	return !doubtful || deadLetterName.MatchString(name.Name)
+// queue: nothing else fills it, and nothing empties it.
+func (r *router) keepsDeadLetters(topic string, source *Queue) bool {
+	q := r.topology.Queue(topic)
+	retries := q.passesOn(source) && q.hasTTL()
+	return !retries && !r.topology.InUse(topic) && !r.hasOtherBindings(topic, source)
 }
 
 func (q *Queue) hasTTL() bool {
