@@ -123,6 +123,20 @@ func TestQueuesByTheirOwnNames(t *testing.T) {
 	golden(t, "own_names", varying.ReplaceAllString(s.text.String(), "…"))
 }
 
+func TestRoleOverrulesTheTopology(t *testing.T) {
+	t.Parallel()
+	s := &transcript{kafka: newBalsa(t)}
+	s.must(`{"queues":[{"name":"rest"},
+		{"name":"q","arguments":{"x-dead-letter-exchange":"","x-dead-letter-routing-key":"rest"}}]}`,
+		"import", "rabbitmq", "-")
+	s.says("", "queue list -o json", `"dead_letters": "rest"`)
+	s.says("", "queue alter rest --role work", "changed role from auto to work")
+	s.says("", "queue list -o json", `!"dead_letters": "rest"`)
+	s.must("", "exchange", "bind", "amq.direct", "--queue", "rest")
+	s.says("", "queue alter rest --role dead-letters", "changed role")
+	s.says("", "queue list -o json", `"dead_letters": "rest"`)
+}
+
 func TestVHostsWithAHashInTheirPrefix(t *testing.T) {
 	t.Parallel()
 	s := &transcript{kafka: newBalsa(t)}

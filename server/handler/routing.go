@@ -77,6 +77,9 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 	asked := protocol.BytesTag(tags, tagged.Topology)
 	withPolicies := len(asked) > 0
 	for e := range b.Metadata.Image().Routing.All() {
+		if !routing.Visible(e, r.Rights) {
+			continue
+		}
 		if !withPolicies || asked[0] < routing.WithSources {
 			e = routing.For05(e)
 		}
@@ -85,9 +88,7 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 		} else if !withPolicies {
 			e = routing.WithoutApplied(e)
 		}
-		if routing.Visible(e, r.Rights) {
-			entries = append(entries, e)
-		}
+		entries = append(entries, e)
 	}
 	resp.UnknownTags.Set(tagged.Topology, wire.Append(nil, &entries))
 }

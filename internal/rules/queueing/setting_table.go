@@ -85,6 +85,12 @@ var Settings = []*Setting{
 		Argument: "x-max-priority", Types: Classic, Level: 5, Default: "0", Form: Ranks, Most: math.MaxUint8,
 		Doc: "Makes priorities strict, and numbers up to this one; at most 255.",
 	},
+	{
+		Flag: "role", Help: "Whether it holds dead letters of AMQP", Config: ConfigRole,
+		Level: SourcesLevel, Default: RoleAuto, Form: Choice, Choices: []string{RoleAuto, RoleDeadLetters, RoleWork},
+		Doc: "Whether a queue behind a dead-letter exchange of AMQP counts as its dead-letter queue: " +
+			"auto, dead-letters or work.",
+	},
 	{Argument: ArgSingleActive, Types: anyQueue, Form: Toggle},
 
 	{

@@ -39,8 +39,10 @@ func WithTTL(r *kgo.Record, ms int64) *kgo.Record {
 	return &next
 }
 
-// For05 returns an entry without the sources of settings that release 0.5 cannot read, or nil.
+// For05 returns an entry without the parts that release 0.5 cannot read, or nil.
 func For05(entry Entry) Entry {
+	n := nameOf(entry)
+	entry = withName(entry, Name{VHost: n.VHost, Name: n.Name})
 	switch e := entry.(type) {
 	case *QuorumDefault:
 		return nil

@@ -53,8 +53,11 @@ func (t Topology) storedName(vhost, name string) (_ Name, inUse bool) {
 // ResolveEntry returns an entry with a resolved name.
 func (s State) ResolveEntry(entry Entry) Entry {
 	asked := nameOf(entry)
-	n := s.Resolve(asked.VHost, asked.Name)
-	if n == asked {
+	return withName(entry, s.Resolve(asked.VHost, asked.Name))
+}
+
+func withName(entry Entry, n Name) Entry {
+	if n == nameOf(entry) {
 		return entry
 	}
 	switch e := entry.(type) {

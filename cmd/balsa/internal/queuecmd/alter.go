@@ -43,6 +43,7 @@ type settingFlags struct {
 	MaxBytes    string `placeholder:"N|none" help:"The same for the bytes of their values."`
 	Overflow    string `placeholder:"MODE" help:"When full: drop-head, reject-publish, reject-publish-dlx."`
 	MaxPriority string `placeholder:"N|none" help:"Use strict priorities from 0 to N, at most 255."`
+	Role        string `placeholder:"auto|dead-letters|work" help:"What it is behind a dead-letter exchange of AMQP."`
 }
 
 // Help is shown below the flags.
