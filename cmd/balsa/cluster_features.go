@@ -13,7 +13,7 @@ import (
 type clusterFeaturesCmd struct {
 	connect.Connection
 	cli.Format
-	Raise string `placeholder:"NAME=LEVEL" help:"Raise a feature to this level, such as queue.version=6."`
+	Raise string `placeholder:"NAME=LEVEL" help:"Raise a feature to this level, such as queue.version=7."`
 }
 
 // Help is shown below the flags.
@@ -27,7 +27,7 @@ func (c *clusterFeaturesCmd) Run(ctx context.Context, std *cli.Streams) error {
 	name, number, _ := strings.Cut(c.Raise, "=")
 	level, err := strconv.ParseInt(number, 10, 16)
 	if c.Raise != "" && err != nil {
-		return cli.Usagef("for example --raise queue.version=6", "--raise %q is not NAME=LEVEL", c.Raise)
+		return cli.Usagef("for example --raise queue.version=7", "--raise %q is not NAME=LEVEL", c.Raise)
 	}
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {

@@ -129,12 +129,13 @@ func TestRoleOverrulesTheTopology(t *testing.T) {
 	s.must(`{"queues":[{"name":"rest"},
 		{"name":"q","arguments":{"x-dead-letter-exchange":"","x-dead-letter-routing-key":"rest"}}]}`,
 		"import", "rabbitmq", "-")
-	s.says("", "queue list -o json", `"dead_letters": "rest"`)
+	const listed = `"dead_letters": [` + "\n      \"rest\""
+	s.says("", "queue list -o json", listed)
 	s.says("", "queue alter rest --role work", "changed role from auto to work")
-	s.says("", "queue list -o json", `!"dead_letters": "rest"`)
+	s.says("", "queue list -o json", "!"+listed)
 	s.must("", "exchange", "bind", "amq.direct", "--queue", "rest")
 	s.says("", "queue alter rest --role dead-letters", "changed role")
-	s.says("", "queue list -o json", `"dead_letters": "rest"`)
+	s.says("", "queue list -o json", listed)
 }
 
 func TestVHostsWithAHashInTheirPrefix(t *testing.T) {
