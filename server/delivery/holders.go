@@ -64,6 +64,11 @@ func (e *Engine) Reconcile(group, member string, h Holding) (lost []Lock, _ *Dec
 		}
 	}
 	d, err := e.acknowledgeAll(s, member, acks, 0)
+	if err == nil && len(h.Seen) > 0 {
+		// The failed acknowledgements may still be in flight. If they are lost, the member must name their
+		// records again, or the next leader would take them for undelivered.
+		d = s.decisionsInFlight()
+	}
 	e.wakeNextFetch(s)
 	return lost, d, err
 }
