@@ -32,6 +32,7 @@ func TestPush(t *testing.T) {
 		"a successor of a hung node":      (*world).successorOfHungNode,
 		"a successor of an idle consumer": (*world).successorOfIdleConsumer,
 		"a successor of a live node":      (*world).successorOfLiveNode,
+		"a takeover at the next leader":   (*world).takeoverAtTheNextLeader,
 		"a consumer that was replaced":    (*world).replacedConsumer,
 		"rights and quotas":               (*world).rightsAndQuotas,
 		"an abandoned message":            (*world).abandoned,
@@ -179,6 +180,29 @@ func (w *world) successorOfLiveNode() {
 	time.Sleep(moment)
 	successor := w.consume(3, 5, Profile{Successor: true})
 	w.cutOff(0)
+	time.Sleep(time.Second)
+	successor.want("1/1")
+}
+
+// The displaced consumer keeps its lease, but finds the next leader later than its successor does.
+func (w *world) takeoverAtTheNextLeader() {
+	displaced := w.consume(2, 1, Profile{Successor: true})
+	w.produce(2)
+	time.Sleep(time.Second)
+	displaced.want("0/1")
+	displaced.setPrefetch(0)
+	successor := w.consume(3, 5, Profile{Successor: true, Priority: 1})
+	w.change(func() {
+		w.loses = func(from, _ raft.NodeID, service uint8) (_, _ bool) {
+			return from == 2 && service == peer.Credit, false
+		}
+	})
+	w.elect()
+	time.Sleep(2 * time.Second)
+	w.cutOff(0)
+	time.Sleep(time.Second)
+	successor.want()
+	displaced.acceptAll()
 	time.Sleep(time.Second)
 	successor.want("1/1")
 }

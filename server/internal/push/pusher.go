@@ -223,8 +223,8 @@ func (p *pusher) acquire(r *recipient, args delivery.AcquireArgs) *delivery.Deli
 }
 
 // holdBackSuccessors pauses each recipient with Profile.Successor until all other holders, and all
-// recipients that may become one, have renewed their leases or lost them. It also pauses one whose turn
-// it is not. The caller holds p.mu.
+// recipients that may become one, have renewed their leases or lost them. A holder with a lease must also
+// have attached. It also pauses a recipient whose turn it is not. The caller holds p.mu.
 func (p *pusher) holdBackSuccessors(now time.Time) {
 	for _, r := range p.recipients {
 		if r.Successor && r.credit() > 0 && (p.isAnothersTurn(r) || p.awaitsDisplaced(r)) {
@@ -249,7 +249,9 @@ func (p *pusher) holdBackSuccessors(now time.Time) {
 		})
 		p.engine.ReleaseHolders(func(group, member string) bool {
 			ended, doubtful := p.service.leaseOf(member, r.activeSince)
-			waits = waits || doubtful && group == p.group && member != r.member
+			_, leased := processIn(member)
+			unknown := leased && !ended && p.find(member) == nil // it may have been displaced
+			waits = waits || (doubtful || unknown) && group == p.group && member != r.member
 			return ended
 		})
 		if r.succeeded = !waits; waits {
