@@ -8,6 +8,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/protocol/queue"
 	"balsa/server/internal/push"
 	"balsa/test/harness/amqpclient"
 )
@@ -64,6 +65,29 @@ func TestIsolationDeletesNoDurableQueue(t *testing.T) {
 		time.Sleep(time.Minute)
 		topic := routing.Name{VHost: "/", Name: "jobs"}.Topic()
 		if topology := d.nodes[0].Image().Routing; topology.Queue(topic) == nil || topology.InUse(topic) {
+			t.Error("the queue is gone, or its consumer is not")
+		}
+	})
+}
+
+// The node closes the connection because another queue has no leader. So the client has not left its own.
+func TestLeaderlessQueueDeletesNoOtherDurableQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		d.create(queue.Spec{Name: "results", Replicas: 1})
+		s := d.follower("results")
+		c := d.connect(s)
+		c.Do(&amqp.QueueDeclare{Queue: "jobs", Durable: true, AutoDelete: true}, &amqp.BasicConsume{Queue: "jobs"})
+		_, err := c.CallOn(2, &amqp.ChannelOpen{})
+		d.must(err)
+		d.silent.Store(int32(d.leaderOf("results").node))
+		c.Write(amqpclient.Message{Key: "results"}.Frames(2))
+		time.Sleep(time.Minute)
+		_, err = c.Reply()
+		wantReplyCode(t, err, amqp.InternalError)
+		d.silent.Store(0)
+		time.Sleep(time.Minute)
+		if topology := s.Image().Routing; topology.Queue("jobs") == nil || topology.InUse("jobs") {
 			t.Error("the queue is gone, or its consumer is not")
 		}
 	})

@@ -41,7 +41,7 @@ type conn struct {
 	progress  sync.Cond  // memory was freed, or a goroutine has ended
 	opened    bool       // from the end of the handshake until close-ok
 	closing   bool       // the last frame was sent
-	failed    bool       // the node has closed it because of a failure in the cluster
+	failed    bool       // the node has closed it because of a failure: see isFailure
 	output    output
 	channels  map[uint16]*channel
 	executors int                  // goroutines of channels
@@ -208,7 +208,7 @@ func (c *conn) failLocked(reason *amqp.Error, cause amqp.MethodID) {
 	}
 	c.server.notice("closing an AMQP connection", "peer", c.address(), "reason", reason)
 	c.send(0, &amqp.ConnectionClose{Close: reason.Close(cause)})
-	c.closing, c.failed = true, reason.Code == amqp.ConnectionForced && reason != errShutdown
+	c.closing, c.failed = true, isFailure(reason)
 	c.progress.Broadcast()
 	time.AfterFunc(closeTimeout, c.cut)
 }

@@ -13,6 +13,13 @@ import (
 var errIsolated = amqp.Errorf(amqp.ConnectionForced,
 	"this node does not reach a majority of its cluster, or its disk is broken or refused")
 
+// isFailure says whether a connection closes because the cluster has failed it or lacks memory. Its client has
+// then not left its queues.
+func isFailure(reason *amqp.Error) bool {
+	return reason.Code == amqp.InternalError || reason.Code == amqp.ResourceError ||
+		reason.Code == amqp.ConnectionForced && reason != errShutdown
+}
+
 func failed(format string, args ...any) *amqp.Error {
 	return amqp.Errorf(amqp.PreconditionFailed, format, args...)
 }

@@ -34,6 +34,6 @@ func (s *Server) mayBeSwept() bool {
 // other nodes may have delivered them again. The caller holds c.mu.
 func (c *conn) outlastedLease() bool {
 	s, since := c.server, c.output.delivered
-	return !since.IsZero() && time.Since(since) >= push.LeaseTime && len(s.Machine.Image().Brokers) > 1 &&
+	return !since.IsZero() && time.Since(since) >= push.LeaseTime && len(s.Push.Image().Brokers) > 1 &&
 		!s.Push.Lasted(raft.NodeID(s.Process.Node), since)
 }
