@@ -39,15 +39,18 @@ func (d *distantCluster) inFlight(name string) (n int64) {
 
 func TestJobAfterItsPredecessorIsNoDuplicate(t *testing.T) {
 	ack := func(c *amqpclient.Conn, tag uint64) { c.Send(1, &amqp.BasicAck{Tag: tag}) }
+	reject := func(c *amqpclient.Conn, tag uint64) { c.Send(1, &amqp.BasicReject{Tag: tag}) }
 	for name, test := range map[string]struct {
-		noAck, tx, otherConnection bool
-		finish                     func(*amqpclient.Conn, uint64)
+		noAck, tx, otherChannel, otherConnection bool
+		finish                                   func(*amqpclient.Conn, uint64)
 	}{
-		"ack":                {finish: ack},
-		"reject":             {finish: func(c *amqpclient.Conn, tag uint64) { c.Send(1, &amqp.BasicReject{Tag: tag}) }},
-		"automatic ack":      {noAck: true, finish: func(*amqpclient.Conn, uint64) {}},
-		"transaction":        {tx: true, finish: ack},
-		"another connection": {otherConnection: true, finish: ack},
+		"ack":                     {finish: ack},
+		"reject":                  {finish: reject},
+		"automatic ack":           {noAck: true, finish: func(*amqpclient.Conn, uint64) {}},
+		"transaction":             {tx: true, finish: ack},
+		"another channel":         {otherChannel: true, finish: ack},
+		"reject, another channel": {otherChannel: true, finish: reject},
+		"another connection":      {otherConnection: true, finish: ack},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newDistantCluster(t)
@@ -62,17 +65,26 @@ func TestJobAfterItsPredecessorIsNoDuplicate(t *testing.T) {
 				_, err := c.CallOn(1, methods...)
 				d.must(err)
 			}
-			call(c, &amqp.ChannelOpen{}, amqpclient.Bind(job.Exchange, "jobs", ""),
-				&amqp.BasicConsume{Queue: "jobs", NoAck: test.noAck})
+			call(c, &amqp.ChannelOpen{}, &amqp.QueueDeclare{Queue: "results"},
+				amqpclient.Bind(job.Exchange, "jobs", ""), &amqp.BasicConsume{Queue: "jobs", NoAck: test.noAck})
 			if test.tx {
 				call(c, &amqp.TxSelect{})
 			}
+			channel := uint16(1)
+			if test.otherChannel {
+				channel = 2
+				_, err := c.CallOn(channel, &amqp.ChannelOpen{})
+				d.must(err)
+			}
 			for tag := range uint64(5) {
-				if publisher.Write(job.Frames(1)); test.tx {
+				if publisher.Write(job.Frames(channel)); test.tx {
 					call(c, &amqp.TxCommit{})
 				}
 				if _, err := c.Delivery(); err != nil {
 					t.Fatalf("%s: run %d: %v", name, tag, err)
+				}
+				if test.otherChannel { // the settlement waits for this publish
+					c.Write(amqpclient.Message{Key: "results"}.Frames(1))
 				}
 				if test.finish(c, tag+1); test.otherConnection {
 					time.Sleep(roundTrip / 10)

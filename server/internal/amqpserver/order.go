@@ -12,7 +12,8 @@ import (
 // A channel's settlements and publishes take effect in their order, although they travel apart:
 //
 //   - A publish waits until the leaders have applied the earlier settlements. It waits for the commit of those
-//     of its own queue, because a new leader would not know them otherwise.
+//     of its own queue, because a new leader would not know them otherwise. If that queue is unique, those of
+//     the connection's other channels count too, because many programs publish on a channel of their own.
 //   - A settlement waits until the earlier publishes have their answers. It does not wait for a full disk,
 //     which it may be about to free.
 //
@@ -30,10 +31,10 @@ type order struct {
 	waiting  int // settlements in sessions
 }
 
-// step is a settlement that has left, or a publish that waits for the steps before it.
+// step is a settlement that has left, or a function that waits for the steps before it, such as a publish.
 type step struct {
 	settled *delivery
-	publish func()
+	run     func()
 }
 
 type waitingSettlement struct {
@@ -148,33 +149,64 @@ func (r *reader) Acknowledged(from *push.Session, acks []push.Ack, stage push.St
 
 // publishInOrder calls publish after the channel's earlier settlements. to is nil for a direct reply.
 func (ch *channel) publishInOrder(to *cluster.Topic, publish func()) {
-	for from := range ch.order.sessions {
-		if to != nil && from.Topic.ID == to.ID {
-			ch.resume(from, ch.confirms.published)
-			from.Recall()
+	if to != nil {
+		ch.commitSettlements(to)
+	}
+	if to != nil && isUnique(to) {
+		for _, other := range ch.conn.channels {
+			if other != ch {
+				ch.awaitChannel(other, to)
+			}
 		}
 	}
 	if len(ch.order.steps) == 0 {
 		publish()
 	} else {
-		ch.order.steps = append(ch.order.steps, step{publish: publish})
+		ch.order.steps = append(ch.order.steps, step{run: publish})
 	}
 }
 
-// advance sends the publishes that need not wait any more.
-func (ch *channel) advance() {
-	steps := ch.order.steps
-	n := slices.IndexFunc(steps, func(s step) bool { return s.settled != nil && !s.settled.applied })
-	if n < 0 {
-		n = len(steps)
-	}
-	for _, s := range steps[:n] {
-		if s.publish != nil {
-			s.publish()
+// isUnique says whether a queue drops a message while an earlier one with its id is not done.
+func isUnique(t *cluster.Topic) bool { return t.Configs[queue.ConfigUntil] == "done" }
+
+// commitSettlements sends the settlements of a queue now, as steps that last until their commit.
+func (ch *channel) commitSettlements(of *cluster.Topic) {
+	for from := range ch.order.sessions {
+		if from.Topic.ID == of.ID {
+			ch.resume(from, ch.confirms.published)
+			from.Recall()
 		}
 	}
-	clear(steps[:n])
-	ch.order.steps = steps[n:]
+}
+
+// awaitChannel adds a step that lasts until another channel's settlements of a queue are committed.
+func (ch *channel) awaitChannel(other *channel, of *cluster.Topic) {
+	other.commitSettlements(of)
+	pending := slices.ContainsFunc(other.order.steps, func(s step) bool {
+		return s.settled != nil && s.settled.from != nil && s.settled.from.Topic.ID == of.ID
+	})
+	if !pending {
+		return
+	}
+	all := new(delivery) // stands for them
+	ch.order.steps = append(ch.order.steps, step{settled: all})
+	other.order.steps = append(other.order.steps, step{run: func() {
+		all.applied = true
+		ch.advance()
+	}})
+}
+
+// advance runs the steps that need not wait any more. A step may call it again.
+func (ch *channel) advance() {
+	for o := &ch.order; len(o.steps) > 0; {
+		s := o.steps[0]
+		if s.settled != nil && !s.settled.applied {
+			return
+		}
+		if o.steps[0], o.steps = (step{}), o.steps[1:]; s.run != nil {
+			s.run()
+		}
+	}
 }
 
 // awaitSettlements returns when the queues have answered all settlements so far, or ctx ends. The caller

@@ -79,7 +79,7 @@ func (ch *channel) settleBefore(p *publishing, n int) {
 	image := ch.server.Machine.Image()
 	for _, queue := range p.route.Queues {
 		t := image.TopicsByName[ch.conn.resolve(queue).Topic()]
-		if t == nil || !ch.server.Resolver.TopicConfig(image, t).DeduplicateUntilDone {
+		if t == nil || !isUnique(t) {
 			continue
 		}
 		ch.conn.mu.Lock()
