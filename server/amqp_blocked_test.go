@@ -68,6 +68,22 @@ func TestAMQPFullDisk(t *testing.T) {
 	}
 }
 
+// An ack may be about to free the disk, so it passes its channel's publish.
+func TestAckPassesAPublishThatWaitsForTheDisk(t *testing.T) {
+	s, setFull := launchWithDisk(t)
+	n := connectAMQP(t, s)
+	n.create(queue.Spec{Name: "jobs", Partitions: 1, MaxInFlight: 1}, "1", "2", "3")
+	n.Do(&amqp.QueueDeclare{Queue: "results"}, &amqp.BasicConsume{Queue: "jobs"})
+	first := n.wantDelivery("1")
+	setFull(true)
+	n.Write(amqp.AppendMethod(amqpclient.Message{Key: "results"}.Frames(1), 1, &amqp.BasicAck{Tag: first.Tag}))
+	n.wantReplies("connection.blocked")
+	n.Send(1, &amqp.BasicAck{Tag: n.wantDelivery("2").Tag})
+	n.wantDelivery("3")
+	setFull(false)
+	n.wantReplies("connection.unblocked", "basic.ack")
+}
+
 func TestRefusalAfterFullDiskSparesOtherMessages(t *testing.T) {
 	t.Parallel()
 	s, setFull := launchWithDisk(t)

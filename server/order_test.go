@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/internal/amqp"
+	"balsa/log"
 	"balsa/protocol/queue"
 	"balsa/test/harness/amqpclient"
 )
@@ -187,6 +188,25 @@ func TestSettlementsAndPublishesWaitForEachOtherThroughFailovers(t *testing.T) {
 			t.Errorf("the publish has overtaken %d acks", n)
 		}
 		d.silent.Store(0)
+	})
+}
+
+func TestCloseWaitsForTheCommitOfAcks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantCluster(t)
+		d.create(queue.Spec{Name: "jobs"})
+		p, err := d.leaderOf("jobs").manager.Get(d.partitionOf("jobs").Topic, 0)
+		d.must(err)
+		for i, closes := range []amqp.Method{&amqp.ChannelClose{}, &amqp.ConnectionClose{}} {
+			c := d.connect(d.follower("jobs"))
+			d.must(c.Publish(amqpclient.Message{Key: "jobs", Body: "job"}))
+			c.Do(&amqp.BasicGet{Queue: "jobs"})
+			c.Send(1, &amqp.BasicAck{Tag: 1})
+			_, err := c.CallOn(uint16(1-i), closes)
+			if d.must(err); !p.Delivery().Done(log.Offset(i)) {
+				t.Errorf("%s does not wait", amqp.IDOf(closes))
+			}
+		}
 	})
 }
 

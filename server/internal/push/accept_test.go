@@ -69,6 +69,25 @@ func TestNewLeaderRecallsUncommittedAcks(t *testing.T) {
 	})
 }
 
+func TestAcksNeedTheRightButNoQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		throttled, denied := w.consume(2, 1, Profile{}), w.consume(3, 1, Profile{})
+		w.produce(2)
+		time.Sleep(moment)
+		w.change(func() { w.quotaFrom = time.Now().Add(time.Minute) })
+		throttled.accept()
+		time.Sleep(3 * tickInterval)
+		throttled.wantStages(1, 1, 0)
+		w.change(func() { w.denied = true })
+		denied.accept()
+		time.Sleep(3 * tickInterval)
+		if denied.wantStages(0, 0, 1); !w.engine.Holds(group, denied.session.member) {
+			t.Error("a consumer without the right has finished a record")
+		}
+	})
+}
+
 func TestLeaderOfTheLastReleaseGetsOnlyCredit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
