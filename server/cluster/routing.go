@@ -120,7 +120,7 @@ func (d *Decider) carryOut(c *creation, op routing.Operation, plan routing.Plan)
 		}
 		records = c.img.topicDeletion(t)
 	}
-	// A deletion always succeeds, although the policies that take over may be larger.
+	// A deletion needs no room, although the policies that take over may be larger.
 	for _, change := range plan.Changes {
 		if growth := c.img.Routing.Growth(change); op.Verb != routing.Delete {
 			if f := d.budget.take(charge{d.budget.ledger(bounds.Routing), growth.User, growth.Bytes}); f != nil {

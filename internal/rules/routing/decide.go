@@ -79,9 +79,7 @@ type State struct {
 	HashesPrefixes bool
 	// Matching sums up the time that the operations of one request spend on patterns. It may be nil.
 	Matching *time.Duration
-	// slow is not nil while a policy is deleted, which must succeed on a busy machine too. Then only slow
-	// matches count for Matching, and their policies are the first that are not matched any more.
-	slow map[*Policy]bool
+	deleted  *Policy // the policy that the operation deletes, or nil
 }
 
 // Plan is the effect of an Operation.

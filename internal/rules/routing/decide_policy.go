@@ -5,8 +5,8 @@ import "balsa/internal/amqp"
 // policy stores or removes a policy, and in the same plan updates the entries that it reaches.
 func (p *planner) policy(changed *Policy) *amqp.Error {
 	if p.Verb.deletes() {
+		p.deleted = p.Policy(changed.Name, changed.Operator)
 		p.remove(changed)
-		p.slow = map[*Policy]bool{}
 	} else if p.Verb != Declare {
 		return failed("%s can only be set or deleted", changed)
 	} else if err := changed.Check(); err != nil {
@@ -44,11 +44,7 @@ func (p *planner) policy(changed *Policy) *amqp.Error {
 // only if the entry had or gets this one.
 func (p *planner) follow(entry Entry, changed *Policy) *amqp.Error {
 	name, kind, _, applied := governed(entry)
-	current := applied.Policy
-	if changed.Operator {
-		current = applied.OperatorPolicy
-	}
-	if current != changed.Name.Name {
+	if current := applied.policy(changed.Operator); current != changed.Name.Name {
 		stored := p.Policy(changed.Name, changed.Operator)
 		if stored == nil || !stored.outranks(p.Policy(name.Sibling(current), changed.Operator)) {
 			return nil
@@ -139,28 +135,32 @@ func (s *State) WithPolicies(entry Entry) (Entry, *amqp.Error) {
 	return withSettings(entry, settings, applied), nil
 }
 
-// firstMatch returns the policy of one kind that applies to an entry, or nil. A deletion must not fail
-// because of another policy. If that one's pattern is too slow, the entry keeps it or gets none.
+// firstMatch returns the policy of one kind that applies to an entry, or nil. A deletion matches only the
+// policies that the deleted one has outranked. So the lowest policy can always be deleted.
 func (s *State) firstMatch(entry Entry, candidates []*Policy, operator bool) (*Policy, *amqp.Error) {
 	name, kind, _, applied := governed(entry)
-	current := applied.Policy
-	if operator {
-		current = applied.OperatorPolicy
+	if s.deleted != nil && s.deleted.Operator != operator {
+		return s.Policy(name.Sibling(applied.policy(operator)), operator), nil
 	}
 	for _, p := range candidates {
-		if p.Operator != operator {
+		if p.Operator != operator || s.deleted != nil && p.outranks(s.deleted) {
 			continue
 		}
-		switch matches, err := s.matches(p, kind, name.Name); {
-		case err != nil && s.slow == nil:
-			return nil, err
-		case matches, err != nil && p.Name.Name == current:
-			return p, nil
-		case err != nil:
-			return nil, nil
+		if matches, err := s.matches(p, kind, name.Name); err != nil && s.deleted != nil {
+			return nil, failed("%s is next for '%s', but takes too long to match: delete it first", p, name.Name)
+		} else if matches || err != nil {
+			return p, err
 		}
 	}
 	return nil, nil
+}
+
+// policy returns the name of the ordinary policy or of the operator policy.
+func (a *Applied) policy(operator bool) string {
+	if operator {
+		return a.OperatorPolicy
+	}
+	return a.Policy
 }
 
 // PolicyOf returns the arguments that policies have given to the stored form of a queue or an exchange.

@@ -19,6 +19,9 @@ const (
 	maxMatching = time.Second
 	// slowMatch is many times what a sound pattern needs for the longest name.
 	slowMatch = 500 * time.Microsecond
+	// deletionShare is how many times longer the sound patterns may take when a policy is deleted. All names
+	// that it has covered need their next policy at once.
+	deletionShare = 10
 	// compiledRatio estimates the memory of a compiled pattern, for each of its bytes.
 	compiledRatio = 256
 )
@@ -56,21 +59,25 @@ func (s *State) matches(p *Policy, kind, name string) (bool, *amqp.Error) {
 	if s.Matching == nil {
 		s.Matching = new(time.Duration)
 	}
-	if *s.Matching > maxMatching && (s.slow == nil || s.slow[p] || *s.Matching > 2*maxMatching) {
-		return false, failed("the policies of vhost '%s' take more than %v to match: simplify their patterns",
-			p.Name.VHost, maxMatching)
+	if *s.Matching > maxMatching {
+		return false, tooSlow(p)
 	}
 	found, took, err := p.pattern.match(name)
-	if s.slow == nil || took > slowMatch {
-		*s.Matching += took
+	if s.deleted != nil && took <= slowMatch {
+		took /= deletionShare
 	}
-	if s.slow != nil && took > slowMatch {
-		s.slow[p] = true
-	}
-	if err != nil {
+	switch *s.Matching += took; {
+	case err != nil:
 		return false, failed("cannot match '%s' with %s: %v; simplify its pattern", name, p, err)
+	case *s.Matching > maxMatching: // p is more likely to blame than the next one
+		return false, tooSlow(p)
 	}
 	return found, nil
+}
+
+func tooSlow(p *Policy) *amqp.Error {
+	return failed("the policies of vhost '%s' take more than %v to match: simplify their patterns",
+		p.Name.VHost, maxMatching)
 }
 
 // match also returns the time that the pattern needs. It repeats a slow match, because the process may

@@ -51,15 +51,30 @@ func TestIndexOffersFewPolicies(t *testing.T) {
 	}
 }
 
-// Neither a request that has used its time, nor the pattern of another policy stops a deletion.
-func TestPolicyCanAlwaysBeDeleted(t *testing.T) {
-	w, all, hard := newWorld(t), policy("all", "", 9, "max-length", 9), strings.Repeat("a", 200)+"!"
-	w.do(Declare, all, policy("slow", `^(a|aa|(?=a)a)+\1$`, 1), policy("low", "[a!q]$", 0, "max-length", 1))
-	w.do(Declare, &Queue{Name: named(hard)}, &Queue{Name: named("q")})
-	w.Matching = new(maxMatching + 1)
-	w.do(Delete, all)
-	w.want("q", "x-max-length", 1)
-	w.want(named(hard).Topic()) // a policy that may be outranked must not delete messages
+const slowPattern = `^(a|aa|(?=a)a)+\1$`
+
+var hardName = named(strings.Repeat("a", 200) + "!")
+
+// The next policy of a name is never guessed, and the error says how to go on.
+func TestDeletionThatUncoversASlowPattern(t *testing.T) {
+	w, all, slow := newWorld(t), policy("all", "", 9, "max-length", 9), policy("slow", slowPattern, 1)
+	w.do(Declare, all, slow, policy("low", "!$", 0, "max-length", 1), &Queue{Name: hardName})
+	_, err := w.Decide(Operation{Verb: Delete, Entry: all})
+	if err == nil || !strings.Contains(err.Text, "policy 'slow'") || !strings.Contains(err.Text, "delete it first") {
+		t.Fatalf("got %v", err)
+	}
+	w.do(Delete, slow, all)
+	w.want(hardName.Topic(), "x-max-length", 1)
+}
+
+// A team must not lose the operator's ceiling by a deletion that runs out of time.
+func TestDeletionMatchesOnlyWhatItUncovers(t *testing.T) {
+	w, own := newWorld(t), policy("own", "", 1, "max-length", 9)
+	other := edited(policy("other", `^\d`, 9), func(p *Policy) { p.Operator = true })
+	w.do(Declare, own, policy("higher", `^\d`, 9), other, operatorPolicy("max-length", 2), &Queue{Name: named("q")})
+	w.Matching = new(3 * maxMatching)
+	w.do(Delete, own)
+	w.want("q", "x-max-length", 2)
 }
 
 func TestDefaultQueueType(t *testing.T) {
