@@ -57,7 +57,7 @@ func (v *review) check(ctx context.Context, op routing.Operation) (change, *amqp
 	if isPolicy {
 		old = v.Policy(p.Name, p.Operator)
 	}
-	if old != nil && describePolicy(old) == describePolicy(p) || !isPolicy && !v.Has(op.Entry) {
+	if isPolicy && v.has(p) || !isPolicy && !v.Has(op.Entry) {
 		return c, nil
 	}
 	plan, refused := v.Decide(op)
@@ -77,6 +77,18 @@ func (v *review) check(ctx context.Context, op routing.Operation) (change, *amqp
 		}
 	}
 	return c, v.refuseDiscards(ctx, plan)
+}
+
+// has says whether the cluster has a policy just as the file has.
+func (v *review) has(p *routing.Policy) bool {
+	old := v.Policy(p.Name, p.Operator)
+	return old != nil && describePolicy(old) == describePolicy(p)
+}
+
+// covers says whether the cluster's form of a policy keeps lower ones from the same names as the file's.
+func (v *review) covers(p *routing.Policy) bool {
+	old := v.Policy(p.Name, p.Operator)
+	return old != nil && old.Pattern == p.Pattern && old.ApplyTo == p.ApplyTo && old.Priority == p.Priority
 }
 
 func describePolicy(p *routing.Policy) string {

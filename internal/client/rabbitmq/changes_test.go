@@ -69,6 +69,29 @@ func TestImportDiscardsNothing(t *testing.T) {
 	}
 }
 
+// The file means the time to live of rest for other queues than q.
+func TestNoPolicyTakesThePlaceOfARefusedOne(t *testing.T) {
+	const keep = `{"name":"keep","pattern":"^q$","priority":9,"definition":{"max-length":%d}}`
+	const rest = `,{"name":"rest","definition":{"message-ttl":1}}`
+	file := func(policies string) *Plan {
+		p, err := Read(strings.NewReader(`{"queues":[{"name":"q"}],"policies":[`+policies+`]}`), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	for earlier, stored := range map[string]int64{"": 0, fmt.Sprintf(keep, 9): 1} {
+		topology, _, _ := imported(file(earlier), nil)
+		before := routing.State{Topology: topology, Kind: func(string) routing.TopicKind { return routing.QueueTopic }}
+		v := &review{before, func(context.Context, []string) map[string]int64 { return map[string]int64{"q": 5} }}
+		r := &Result{}
+		err := file(fmt.Sprintf(keep, 3)+rest).carryOut(t.Context(), v, simulation(before), r)
+		if err != nil || v.MessageTTL("q") >= 0 || r.Policies != stored || int64(len(r.Failed)) != 2-stored {
+			t.Errorf("after [%s]: got %+v, %v", earlier, r, err)
+		}
+	}
+}
+
 func TestRepeatedImportNamesWhatItAdds(t *testing.T) {
 	const text = `{"queues":[{"name":"q"}],"vhosts":[{"name":"/","default_queue_type":"quorum"}],
 		"bindings":[{"source":"amq.topic","destination":"q"}]}`

@@ -45,21 +45,33 @@ func (p *planner) addPolicy(one *policy) error {
 	return nil
 }
 
+// rank stands for the policies that can outrank each other.
+type rank struct {
+	vhost    string
+	operator bool
+}
+
 // storePolicies stores the policies one by one, from the highest priority down, so that no queue ever
 // has a policy that another one outranks. It stops for a virtual host whose policy is refused, and
 // returns all policies of such hosts.
 func (p *Plan) storePolicies(
 	ctx context.Context, v *review, decide decider, r *Result,
 ) (refused routing.Topology, _ error) {
-	stopped := map[string]bool{}
+	stopped, missing := map[string]bool{}, map[rank]*routing.Policy{}
 	for _, policy := range p.policies {
 		if stopped[policy.Name.VHost] {
 			continue
 		}
-		op := routing.Operation{Verb: routing.Declare, Entry: policy}
+		op, among := routing.Operation{Verb: routing.Declare, Entry: policy}, rank{policy.Name.VHost, policy.Operator}
 		c, reason := v.check(ctx, op)
+		if higher := missing[among]; higher != nil && !v.has(policy) {
+			reason = amqp.Errorf(amqp.PreconditionFailed, "it could take the place of '%s', which is refused",
+				higher.Name.Name)
+		}
 		if reason != nil {
-			r.fail(policy, reason)
+			if r.fail(policy, reason); missing[among] == nil && !v.covers(policy) {
+				missing[among] = policy
+			}
 			continue
 		}
 		results, err := decide(ctx, routing.Operations{op})
