@@ -34,8 +34,8 @@ func fits(q *routing.Queue, configs map[string]string) bool {
 }
 
 // followPolicies returns the records that give a queue the configs of its new policies. The present
-// configs follow the declaration old in the topology before. It cannot fail, so a policy can always be
-// deleted.
+// configs follow the declaration old in the topology before. It cannot fail, so it never holds up the
+// deletion of a policy.
 func (img *Image) followPolicies(
 	old *routing.Queue, before routing.Topology, q *routing.Queue, after routing.Topology,
 ) (records []Record) {
@@ -45,13 +45,15 @@ func (img *Image) followPolicies(
 	next := q
 	for _, s := range q.Settings() {
 		res := img.resourceOf(q, s)
-		if _, stored := old.Alteration(s); !stored && s.Form != queueing.TTL && before.IsAlteredIn(res.set, old, s) {
+		_, stored := old.Alteration(s)
+		if !stored && s.Form != queueing.TTL && before.IsAlteredIn(res.set, old, s) {
 			old, next = old.WithAlteration(s, s.ValueIn(res.set)), next.WithAlteration(s, s.ValueIn(res.set))
 		}
 		// Only a new result is written, because earlier releases have left configs that differ from it.
+		// They have stored no alterations.
 		value := after.ConfigValue(next, s)
 		importEnds := s.Form == queueing.TTL && old.HasImportedTTL(res.set) && !next.HasImportedTTL(res.set)
-		if value != before.ConfigValue(old, s) || importEnds {
+		if value != before.ConfigValue(old, s) || importEnds || stored && value != s.ValueIn(res.set) {
 			configs := map[string]string{}
 			maps.Copy(configs, res.set)
 			s.Store(configs, value)
@@ -116,6 +118,8 @@ func (a *alterations) alter(img *Image, res *resource, configs map[string]string
 		switch value, given := s.ValueIn(configs), queueing.Canonical(configs[s.Config]); {
 		case given == "" && (named || res.set[s.Config] != ""):
 			q = q.WithoutAlteration(s)
+			s.Store(configs, img.Routing.ConfigValue(q, s))
+		case given == "" && res.scope == ScopeTopic && !fits(q, res.set): // it has lost them with its cleanup.policy
 			s.Store(configs, img.Routing.ConfigValue(q, s))
 		case value != s.ValueIn(res.set) || named && value == given:
 			q = q.WithAlteration(s, value)

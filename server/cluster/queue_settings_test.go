@@ -220,15 +220,45 @@ func TestWritingConfigsBackAltersNothing(t *testing.T) {
 	d.want("ttl", "-1: -1 default")
 }
 
-func TestRestoreKeepsAlterations(t *testing.T) {
-	d := declare(t, queueing.SourcesLevel, nil)
-	d.alter("queue.max.messages=5")
-	d.policy(true, "max-length", 2)
+// AlterConfigs removes cleanup.policy if a tool does not list it.
+func TestQueueGetsItsSettingsBackWithItsCleanupPolicy(t *testing.T) {
+	d := declare(t, queueing.SourcesLevel, amqp.Table{}.With(routing.ArgMessageTTL, int64(50)))
+	d.policy(true, "max-length", 5)
+	resource := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "q"}
+	req := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{resource}}
+	if _, err := d.send(t.Context(), req); err != nil {
+		t.Fatal(err)
+	}
+	d.alter("cleanup.policy=ack")
+	d.want("max-messages", "5: 5 operator policy")
+	d.want("ttl", "50: 50 argument")
+}
+
+// forget makes q a topic that has come from a backup, and returns its declaration there.
+func (d *oneQueue) forget() *routing.Queue {
 	saved, order := d.image.Routing.Queue("q"), RestoreOrder{}.String()
 	d.image = d.image.Apply(d.image.Version+1, []Record{
 		routingChanged{routing.Change{Entry: saved, Removed: true}},
 		ConfigChanged{Scope: ScopeTopic, Topic: d.image.TopicsByName["q"].ID, Key: ConfigRestore, Value: &order},
 	})
+	return saved
+}
+
+func TestRestoreLiftsACeilingThatIsGone(t *testing.T) {
+	d := declare(t, queueing.SourcesLevel, nil)
+	d.alter("queue.max.messages=5")
+	d.policy(true, "max-length", 2)
+	saved := d.forget()
+	d.policy(true, "", -1)
+	d.do(routing.Restore, saved)
+	d.want("max-messages", "5: 5 altered")
+}
+
+func TestRestoreKeepsAlterations(t *testing.T) {
+	d := declare(t, queueing.SourcesLevel, nil)
+	d.alter("queue.max.messages=5")
+	d.policy(true, "max-length", 2)
+	saved := d.forget()
 	forged := saved.WithAlteration(queueing.SettingOf("max-messages"), "many")
 	results, err := routing.Do(t.Context(), d.send, routing.Operation{Verb: routing.Restore, Entry: forged})
 	if err != nil || results[0] == nil {
