@@ -312,7 +312,7 @@ func (p *planner) queue(q *Queue) *amqp.Error {
 func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 	if p.Kind(q.Name.Topic()) == NoTopic && p.Verb != Verify {
 		q = p.withDefaultType(q)
-		if err := cmp.Or(q.check(), p.checkPrefix(q.Name)); err != nil {
+		if err := cmp.Or(q.check(), p.checkPrefix(q.Name), p.checkNamesake(q.Name)); err != nil {
 			return err
 		}
 		return p.putNew(edited(q, func(q *Queue) { q.Used, q.Altered = 0, nil }))

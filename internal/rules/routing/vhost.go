@@ -137,6 +137,15 @@ func (s State) checkPrefix(n Name) *amqp.Error {
 	return nil
 }
 
+// checkNamesake refuses a new queue that would hide an existing one with its messages. That one has no
+// declaration, so it has not kept its virtual host from getting a hash.
+func (s State) checkNamesake(n Name) *amqp.Error {
+	if old := (Name{VHost: n.VHost, Name: n.Name}).Topic(); n.Hashed && s.Kind(old) != NoTopic {
+		return failed("%s exists as %s, outside the prefix of its vhost: empty and delete that first", n.AsQueue(), old)
+	}
+	return nil
+}
+
 // Overlaps describes each case in which the prefix of a virtual host covers names of another one.
 func (t Topology) Overlaps() (found []string) {
 	owners := map[string][]string{} // the hosts by their prefix

@@ -89,6 +89,10 @@ func TestQueueWithoutDeclarationKeepsItsTopic(t *testing.T) {
 	if got := s.Resolve("склад", "jobs"); got != stored {
 		t.Errorf("the queue has the topic %s, want %s", got.Topic(), stored.Topic())
 	}
+	s.Topology = s.Apply(Change{Entry: &Exchange{Name: s.Resolve("склад", "x"), Type: Direct}})
+	if _, err := s.Decide(Operation{Entry: queueIn("склад", "jobs")}); err == nil {
+		t.Error("an empty queue hides the one with the messages")
+	}
 }
 
 func TestDefaultVHostStaysOutOfATeamsPrefix(t *testing.T) {
