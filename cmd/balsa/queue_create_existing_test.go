@@ -57,6 +57,11 @@ func TestIfNotExistsChangesOnlyWhatIsNamed(t *testing.T) {
 
 	k.must("", "queue", "create", "orders", "-g", "billing", "-g", "shipping")
 	k.says("", "queue create orders --if-not-exists", "for billing, shipping", "!added", "!changed")
+	if err := k.queues().Subscribe(t.Context(), "audit", "orders"); err != nil { // as a Kafka client does
+		t.Fatal(err)
+	}
+	k.says("", "queue create orders --if-not-exists", "for audit, billing, shipping", "!changed")
+	k.says("", "queue describe orders", "default  Topic for messages that are given up")
 	k.says("", "queue create mail.fifo", "orders each key and drops repeated ids")
 }
 

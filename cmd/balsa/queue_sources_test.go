@@ -1,6 +1,34 @@
 package main
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/protocol/queue"
+)
+
+func TestPolicysTTLIsShown(t *testing.T) {
+	t.Parallel()
+	k := newBalsa(t)
+	k.must(`{"queues":[{"name":"q"}],"policies":[{"name":"p","definition":{"message-ttl":3600000}}]}`,
+		"import", "rabbitmq", "-")
+	if s, err := k.queues().Settings(t.Context(), "q"); err != nil || s.PolicyTTL != "3600000" {
+		t.Errorf("the policy's TTL is %q: %v", s.PolicyTTL, err)
+	}
+	// A message from before the policy may be older than the longer time.
+	k.says("", "queue alter q --ttl 2h --plan", "have waited for 2 hours", "keep the time that the policy")
+}
+
+func (k *kafka) queues() *queue.Queues {
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(k.brokers, ",")...))
+	if err != nil {
+		k.Fatal(err)
+	}
+	k.Cleanup(client.Close)
+	return queue.New(client)
+}
 
 func TestSourcesOfSettings(t *testing.T) {
 	t.Parallel()

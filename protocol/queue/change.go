@@ -133,6 +133,7 @@ func (e *edit) read(options []option, have configValues, group string) (map[stri
 		changes := d.Have != d.Want && (value != "" || have.isSet(o.config))
 		if origin, declared := have.origins[o.config]; declared {
 			altered := origin.Source == queueing.FromAlter
+			d.ByPolicy = origin.ByPolicy()
 			if strings.TrimSpace(text) == "" { // an operator policy may hide the alteration
 				value, d.Want = "", o.show(origin.Unaltered)
 				configs[o.config], changes = "", altered || d.Have != d.Want

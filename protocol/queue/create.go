@@ -89,9 +89,9 @@ func (q *Queues) newCreation(ctx context.Context, spec Spec) (*creation, error) 
 		}
 		if groups := all.of(spec.Name); len(groups) > 0 && !slices.Contains(groups, spec.Name) {
 			c.spec.Groups = groups
-		}
-		if err := c.findSetUp(ctx); err != nil {
-			return nil, err
+			for _, group := range groups { // also one that a Kafka client has begun, with no configs
+				c.setUp[group] = true
+			}
 		}
 	}
 	return c, c.chooseDeadLetters(ctx)

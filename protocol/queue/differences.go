@@ -23,6 +23,8 @@ type Difference struct {
 	Applied bool `json:"applied"`
 	// Configs are the configs of the topic that would set the value, as NAME=VALUE.
 	Configs []string `json:"configs,omitempty"`
+	// ByPolicy says that Have comes from a policy of AMQP. Only Change sets it.
+	ByPolicy bool `json:"-"`
 }
 
 // String returns a text such as "rate of group jobs is 10/1s, not 5/1s".

@@ -18,25 +18,32 @@ type Settings struct {
 	// IfTopic makes Configure fail with ErrConflict unless these configs of the topic still have these
 	// values; empty: not set. It protects a change of Topic that depends on the earlier value.
 	IfTopic map[string]string
+	// PolicyTTL is the time to live, in ms, that a policy of AMQP gives new messages, or empty. Configure
+	// ignores it.
+	PolicyTTL string
 }
 
 // Settings returns the effective configs of a queue, without its schedules. Errors: *NotFoundError,
 // *NotQueueError, and the brokers' error if the client may not see the configs.
 func (q *Queues) Settings(ctx context.Context, queue string) (Settings, error) {
-	topic, err := q.settings(ctx, kmsg.ConfigResourceTypeTopic, queue)
+	topic, err := q.configValues(ctx, kmsg.ConfigResourceTypeTopic, queue)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return Settings{}, &NotFoundError{queue}
 	}
 	if err != nil {
 		return Settings{}, err
 	}
-	if policy := topic[ConfigCleanupPolicy]; !IsQueue(policy) {
+	if policy := topic.all[ConfigCleanupPolicy]; !IsQueue(policy) {
 		return Settings{}, &NotQueueError{queue, policy}
 	}
 	group, err := q.settings(ctx, kmsg.ConfigResourceTypeGroupConfig, queue)
 	// Given to Configure, a schedule would get the caller as its owner, or be copied to another queue.
 	maps.DeleteFunc(group, func(name, _ string) bool { return strings.HasPrefix(name, schedule.ConfigPrefix) })
-	return Settings{Topic: topic, Group: group}, err
+	s := Settings{Topic: topic.all, Group: group}
+	if ttl := topic.origins[ConfigRetention]; ttl.ByPolicy() {
+		s.PolicyTTL = ttl.Value
+	}
+	return s, err
 }
 
 // settings returns all configs of a topic or group.

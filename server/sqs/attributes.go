@@ -217,9 +217,12 @@ func configured(name string, s queue.Settings, x extras) map[string]string {
 	if x.hidesNothing(s.Group[queue.ConfigVisibility]) {
 		attributes[attrVisibility] = "0"
 	}
-	if strings.Contains(s.Topic[queue.ConfigCleanupPolicy], "delete") && s.Topic[queue.ConfigRetention] != "-1" {
+	switch {
+	case s.PolicyTTL != "":
+		attributes[attrRetention] = seconds(s.PolicyTTL)
+	case strings.Contains(s.Topic[queue.ConfigCleanupPolicy], "delete") && s.Topic[queue.ConfigRetention] != "-1":
 		attributes[attrRetention] = seconds(s.Topic[queue.ConfigRetention])
-	} else {
+	default:
 		delete(attributes, attrRetention) // the queue keeps its messages for as long as it takes
 	}
 	if target := s.Group[queue.ConfigDeadLetters]; target != "" {

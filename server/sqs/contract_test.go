@@ -79,3 +79,10 @@ func TestSilentMoveFailsAlthoughTheClockWasSetBack(t *testing.T) {
 		t.Errorf("%+v", m)
 	}
 }
+
+func TestRetentionIsThatOfAPolicy(t *testing.T) {
+	s := queue.Settings{Topic: map[string]string{queue.ConfigCleanupPolicy: queue.AckPolicy}, PolicyTTL: "120000"}
+	if got := configured("q", s, extras{})[attrRetention]; got != "120" {
+		t.Errorf("%s is %q", attrRetention, got)
+	}
+}

@@ -23,10 +23,7 @@ func EffectOnStored(d queue.Difference) (effect string, harms bool) {
 			return "waiting messages that have had " + d.Want + " or more deliveries are given up now", true
 		}
 	case d.Setting == "ttl":
-		have, unlimited := human.Duration(d.Have)
-		if want, err := human.Duration(d.Want); err == nil && (unlimited != nil || want < have || d.Have == d.Want) {
-			return "messages that have waited for " + d.Want + " are given up now", true
-		}
+		return effectOfTTL(d)
 	case (d.Setting == "max-messages" || d.Setting == "max-bytes") && isLower(d.Want, d.Have),
 		d.Setting == "overflow" && d.Want == queueing.DropHead:
 		return "if the overflow is drop-head, the oldest messages beyond the limit are given up now", true
@@ -42,6 +39,24 @@ func EffectOnStored(d queue.Difference) (effect string, harms bool) {
 		return "messages that are given up are deleted; earlier dead letters stay in " + d.Have, true
 	case d.Setting == "dead-letters" && d.Have != "none":
 		return "earlier dead letters stay in " + d.Have, false
+	}
+	return "", false
+}
+
+// effectOfTTL is EffectOnStored for the time to live. That of a policy is on the messages that came under
+// it, and older ones have none.
+func effectOfTTL(d queue.Difference) (effect string, harms bool) {
+	const kept = "waiting messages keep the time that the policy has given them"
+	have, wasUnlimited := human.Duration(d.Have)
+	want, unlimited := human.Duration(d.Want)
+	expires := "messages that have waited for " + d.Want + " are given up now"
+	switch {
+	case unlimited == nil && (wasUnlimited != nil || want <= have):
+		return expires, true
+	case unlimited == nil && d.ByPolicy:
+		return expires + "; other " + kept, true
+	case d.ByPolicy:
+		return kept, false
 	}
 	return "", false
 }
