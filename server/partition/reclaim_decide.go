@@ -190,12 +190,13 @@ func (p *Partition) awaitRestating() {
 // tendReclaim wakes the cleaner, because records may have been finished since it last looked. If the
 // topic is no queue any more, its leader takes back the limit.
 func (p *Partition) tendReclaim() {
-	if !p.reclaimState().applies(p.logStartOffset()) {
+	state := p.reclaimState()
+	if !state.applies(p.logStartOffset()) {
 		return
 	}
 	if p.IsQueue() {
 		p.wakeReclaim()
-	} else if g, l, err := p.leader(-1); err == nil {
+	} else if g, l, err := p.leader(-1); err == nil && state.To > 0 {
 		g.ProposeIn(l.Epoch, batch.KindReclaim, wire.Append(nil, &reclaimEntry{}))
 	}
 }

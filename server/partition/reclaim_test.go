@@ -190,6 +190,34 @@ func TestChangesOfReleasedJobsLeaveTheDisk(t *testing.T) {
 	}
 }
 
+func TestFormerQueueWithRestatedChangesStaysQuiet(t *testing.T) {
+	testHeldQueue(t, nil, func(f *heldQueue) {
+		f.image.Features[cluster.FeatureQueue] = cluster.RoutingLevel
+		f.image.GroupConfigs[group]["share.delivery.count.limit"] = "-1"
+		f.image.Version++
+		f.enqueue(value("job"))
+		for range 100 {
+			f.receive("m", 1)
+			f.must(f.acknowledge("m", share.Release, 0, 0))
+		}
+		f.tendEach(reclaimPause)
+		p := f.partition()
+		config := *p.config.Load()
+		config.CleanupAck = false
+		p.config.Store(&config)
+		p.tendReclaim()
+		synctest.Wait()
+		before := p.reclaimState()
+		if before.Restated == 0 || before.To != 0 {
+			t.Fatalf("want restated changes, and no limit: %+v", before)
+		}
+		p.tendReclaim()
+		if synctest.Wait(); p.reclaimState().index != before.index {
+			t.Error("the leader takes the limit back again")
+		}
+	})
+}
+
 // A replica that copies the log gets gaps in place of the entries that cancelled the jobs.
 func TestCancellationsAreRestated(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
