@@ -80,6 +80,9 @@ func TestSingleActiveConsumerIsNamedAndAlone(t *testing.T) {
 	if got, err := first.queues.Receive(t.Context(), "a", queue.ReceiveOptions{Max: 1}); len(got) > 0 || err != nil {
 		t.Errorf("a receive beside the active consumer gets %d messages, %v", len(got), err)
 	}
+	if stats, err := first.queues.Stats(t.Context(), "a"); err != nil || !stats[0].Reserved {
+		t.Errorf("the statistics do not tell the reason: %+v, %v", stats, err)
+	}
 	first.Send(1, &amqp.BasicAck{Tag: tag})
 	first.wantDelivery("2")
 }

@@ -26,6 +26,8 @@ type Report struct {
 	Full bool `json:"full,omitempty"`
 	// Paused means that the leader knows of a pause of the group.
 	Paused bool `json:"paused,omitempty"`
+	// Reserved means that an exclusive or single active consumer of AMQP has the group to itself.
+	Reserved bool `json:"reserved,omitempty"`
 	// DueSince says since when the oldest message that is not done has been due, in ms since 1970.
 	// It is -1 if none is due, and 0 if the broker does not tell.
 	DueSince int64 `json:"due_since,omitempty"`

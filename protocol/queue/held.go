@@ -111,6 +111,7 @@ func reportIn(tags *kmsg.Tags) (report keylimit.Report) {
 // partition may have.
 func (s *Stats) addReport(r *keylimit.Report, where string, now time.Time) {
 	s.High, s.Low, s.Full = s.High+r.High, s.Low+r.Low, cmp.Or(s.Full, r.Overflow)
+	s.Reserved = s.Reserved || r.Reserved
 	if r.Misplaced != nil {
 		s.Misplaced = cmp.Or(s.Misplaced, &protocol.Misplaced{})
 		(*keylimit.Misplaced)(s.Misplaced).Add(*r.Misplaced)

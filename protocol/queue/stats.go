@@ -39,6 +39,8 @@ type Stats struct {
 	Held *Held `json:"held,omitempty"`
 	// Paused means that the group gets no messages until Resume.
 	Paused bool `json:"paused,omitempty"`
+	// Reserved means that waiting messages go only to an exclusive or single active consumer of AMQP.
+	Reserved bool `json:"reserved,omitempty"`
 	// Misplaced is nil unless producers have lately sent messages to the wrong partitions.
 	Misplaced *protocol.Misplaced `json:"misplaced,omitempty"`
 	// Full is the queue's overflow mode, such as reject-publish, if a partition is at the limit of length.

@@ -19,10 +19,14 @@ func (s queueStats) Reasons() []string {
 	if s.Paused {
 		return []string{operator.QueueFor(s.Queue, s.Group) + " is paused"}
 	}
-	if s.Full != "" {
-		return append(operator.WhyHeld(s.Held), operator.WhyFull(s.Full))
+	reasons := operator.WhyHeld(s.Held)
+	if s.Reserved {
+		reasons = append(reasons, operator.WhyReserved)
 	}
-	return operator.WhyHeld(s.Held)
+	if s.Full != "" {
+		reasons = append(reasons, operator.WhyFull(s.Full))
+	}
+	return reasons
 }
 
 // limitsPage lists the limit of a group, and its overrides.

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"balsa/internal/rules/routing"
@@ -16,10 +17,27 @@ type Activity struct {
 	engine *Engine
 	use    flow.Use
 	polled flow.Use // see flow.Idle
+	// followed says that another replica has led since this one last did.
+	followed atomic.Bool
 }
 
 // Activity returns the Engine's counts.
 func (e *Engine) Activity() *Activity { return &e.activity }
+
+// NoteLeader tells that this replica or another one has begun to lead. The earlier leader may have had
+// pollers, which need a moment to follow.
+func (a *Activity) NoteLeader(leads, another bool) {
+	if another {
+		a.followed.Store(true)
+	}
+	if !leads {
+		return
+	}
+	a.SetReplaying(false) // NoteAge hears nothing of a redelivery
+	if a.followed.Swap(false) {
+		a.polled.Note()
+	}
+}
 
 // NoteAge tells when the entry that is being applied was written. A replica that does not lead may
 // be replaying old entries, which must not count in its rates.
@@ -45,6 +63,8 @@ func (a *Activity) count(e *entry, s *share.Partition) {
 		}
 		before, _ := s.At(run.First)
 		switch kind := flow.KindOf(before.Member); {
+		case run.State == share.Acknowledged && before.State == share.Acknowledged:
+			// The state is restated.
 		case run.State == share.Acknowledged:
 			if kind != flow.DeliveredNoAck && kind != flow.GotNoAck {
 				a.Count(e.group, flow.Acknowledged, now, run.Len())
@@ -66,7 +86,7 @@ func (a *Activity) count(e *entry, s *share.Partition) {
 // noteUse notes a use if a group is busy: a fetch waits for records, or a member holds one. An operator
 // who has paused a group wants its records kept, so that counts too. The caller holds Engine.mu.
 func (a *Activity) noteUse(s *sharePartition) {
-	if s.config.Paused || s.leader.Counts().Acquired > 0 || a.engine.waiting.total.Load() > 0 {
+	if s.config.Paused || s.leader.Counts().Acquired > 0 || a.engine.waiting.any() {
 		a.use.Note()
 	}
 }
@@ -94,12 +114,16 @@ func (a *Activity) Idle() (flow.Idle, error) {
 		if err != nil {
 			return flow.Idle{}, err
 		}
-		if e.waiting.hasPoller(group) || slices.ContainsFunc(s.leader.Holders(), flow.IsPoller) {
+		if e.waiting.shutOutCount.Load() > 0 || e.waiting.hasPoller(group) ||
+			slices.ContainsFunc(s.leader.Holders(), flow.IsPoller) {
 			a.polled.Note()
 		}
 	}
 	return flow.Idle{All: a.use.Idle(), Pollers: a.polled.Idle()}, nil
 }
+
+// any says whether a fetch of any group waits.
+func (w *waitingFetches) any() bool { return w.total.Load() > 0 || w.shutOutCount.Load() > 0 }
 
 // hasPoller says whether a fetch of a group waits that is not a standing fetch.
 func (w *waitingFetches) hasPoller(group string) bool {

@@ -93,3 +93,70 @@ func TestReservedGroupServesOnlyLeasedMembers(t *testing.T) {
 	f.must(err)
 	f.want("the consumer", f.offsets(d), "0/1")
 }
+
+func TestRestatedStateCountsNothing(t *testing.T) {
+	f := newFixture(t)
+	f.produce("a", "b", "c")
+	f.acquire("m", 3)
+	f.must(f.acknowledge("m", share.Accept, 1, 2, false).Wait(t.Context()))
+	f.must(f.engine.Restate(t.Context()))
+	got, finished := f.engine.Activity().Of(group, f.clock()), f.engine.Depths()[0].Finished
+	if got[flow.Delivered].Total != 3 || got[flow.Acknowledged].Total != 2 || finished != 2 {
+		t.Errorf("got %+v, and %d finished; want 3 deliveries and 2 acknowledgements", got, finished)
+	}
+}
+
+// After a restart, workers may get only records that were delivered before.
+func TestRedeliveriesAfterAReplayMakeARate(t *testing.T) {
+	f := newFixture(t)
+	f.produce("a")
+	f.acquire("m", 1)
+	f.engine.Activity().SetReplaying(true)
+	f.engine.Activity().NoteLeader(true, false)
+	f.must(f.acknowledge("m", share.Release, 0, 0, false).Wait(t.Context()))
+	f.acquire("m", 1)
+	f.advance(time.Second)
+	if got := f.engine.Activity().Of(group, f.clock())[flow.Redelivered]; got.Recent != 1 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestFetchBesideAReservationIsAUseAndIsWokenAfterIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.reconfigure(func(c *GroupConfig) { c.Reserved = true })
+		f.produce("a")
+		poll := f.wait("poller")
+		time.Sleep(time.Minute)
+		if idle, err := f.engine.Activity().Idle(); err != nil || idle != (flow.Idle{}) {
+			t.Errorf("idle for %+v, %v", idle, err)
+		}
+		if r, err := f.engine.Report(group, 0); err != nil || !r.Reserved || woken(poll) > 0 {
+			t.Errorf("got %+v, %v; want a reservation, and a fetch that sleeps", r, err)
+		}
+		f.reconfigure(func(c *GroupConfig) { c.Reserved = false })
+		if f.engine.WakeUnreserved(); woken(poll) != 1 {
+			t.Error("the fetch was not woken")
+		}
+		f.handed(poll)
+		time.Sleep(time.Minute)
+		if idle, _ := f.engine.Activity().Idle(); idle.All != time.Minute {
+			t.Errorf("idle for %+v after the fetch", idle)
+		}
+	})
+}
+
+func TestNewLeaderProvesNothingAboutPollers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newFixture(t).engine.Activity()
+		for _, step := range []struct{ leads, other, polled bool }{
+			{leads: true}, {}, {other: true}, {}, {leads: true, polled: true}, {leads: true},
+		} {
+			time.Sleep(time.Hour)
+			a.NoteLeader(step.leads, step.other)
+			if idle, _ := a.Idle(); idle.Pollers == 0 != step.polled {
+				t.Errorf("%+v: idle for %v", step, idle.Pollers)
+			}
+		}
+	})
+}

@@ -15,7 +15,9 @@ func (r *replicatedState) countFinished(e *entry) {
 		switch {
 		case run.State == share.Acknowledged,
 			run.State == share.Archiving && (run.Reason == share.Rejected || run.Reason == share.DeliveryLimit):
-			n += run.Len()
+			if before, _ := s.At(run.First); before.State != run.State { // otherwise it is restated
+				n += run.Len()
+			}
 		case run.State == share.Archived && run.First < s.End(): // given up without a dead letter
 			if before, _ := s.At(run.First); before.State == share.Acquired {
 				n += int64(min(run.Last, before.Last)-run.First) + 1

@@ -24,7 +24,7 @@ func (e *Engine) Report(group string, maxKeys int) (keylimit.Report, error) {
 		return keylimit.Report{Paused: err == nil && s.config.Paused}, err
 	}
 	report, examples := s.index.Report(maxKeys, e.Now().UnixMilli())
-	report.Paused = s.config.Paused
+	report.Paused, report.Reserved = s.config.Paused, s.config.Reserved
 	if s.isFull() {
 		report.Overflow = s.config.Queue.Overflow
 	}

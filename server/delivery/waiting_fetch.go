@@ -113,9 +113,14 @@ func (o *offer) accepts(bytes int) bool {
 }
 
 // Watch makes the partition wake f when it may have records for a share group. Call it before
-// Acquire, so that f misses no records in between. Nothing wakes f while the group is reserved.
+// Acquire, so that f misses no records in between. No record wakes f while the group is reserved.
 func (e *Engine) Watch(f *WaitingFetch, group string) {
-	if c := e.GroupConfig(group); !c.Reserved {
+	if c := e.GroupConfig(group); c.Reserved {
+		e.waiting.addShutOut(group, f)
+		if !e.GroupConfig(group).Reserved { // WakeUnreserved may have missed f
+			f.wake()
+		}
+	} else {
 		e.waiting.add(group, c.ReadCommitted, f)
 	}
 }

@@ -21,6 +21,9 @@ type waitingFetches struct {
 	handOffs  []handOff                // whose batches are not written yet, in the order of offsets
 	term      raft.Leadership          // of the handOffs
 	postponed postponedWakes
+	// shutOut has the fetches of reserved groups, with their groups. No record wakes them.
+	shutOut      map[*WaitingFetch]string
+	shutOutCount atomic.Int32 // its length
 }
 
 // waitingGroup holds the waiting fetches of one group.
@@ -70,6 +73,10 @@ func (w *waitingFetches) remove(group string, f *WaitingFetch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.removeLocked(group, f)
+	if len(w.shutOut) > 0 {
+		delete(w.shutOut, f)
+		w.shutOutCount.Store(int32(len(w.shutOut)))
+	}
 }
 
 func (w *waitingFetches) removeLocked(group string, f *WaitingFetch) {
@@ -255,9 +262,11 @@ func (w *waitingFetches) wakeAll(group string) {
 			}
 		}
 	}
-	for f, id := range w.standing {
-		if group == "" || id == group {
-			f.wake()
+	for _, fetches := range []map[*WaitingFetch]string{w.standing, w.shutOut} {
+		for f, id := range fetches {
+			if group == "" || id == group {
+				f.wake()
+			}
 		}
 	}
 }

@@ -63,11 +63,13 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 			Renew: c.Renew, Ordered: c.KeyOrder, KeepFirst: image.Feature(cluster.FeatureQueue) >= 2,
 			Marks: image.Feature(cluster.FeatureQueue) >= queueing.MarksLevel,
 		},
-		ReadCommitted: c.ReadCommitted, Reserved: image.Routing.Reserved(group),
+		ReadCommitted:   c.ReadCommitted,
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,
 		Filter: image.ShareFilter(group, p.Topic), Fair: c.Fair, Limits: keylimit.Read(image.GroupConfigs[group]),
 		Paused: keylimit.Paused(image.GroupConfigs[group], p.Topic), Queue: p.queueRules(image),
 	}
+	// A queue's consumer reads only the queue and its subscriptions.
+	config.Reserved = (group == p.Topic || config.Filter != "") && image.Routing.Reserved(group)
 	if _, _, ok := image.Routing.Queue(p.Topic).DeadLetterExchange(); ok && group == p.Topic {
 		config.DeadLetterTopic = cmp.Or(config.DeadLetterTopic, routing.ToExchange)
 	}

@@ -269,4 +269,8 @@ func (m *machine) Restore(snapshot []byte) error {
 
 // LeadershipChanged wakes parked fetches, because their responses may have changed, and the callers
 // of AwaitReady.
-func (m *machine) LeadershipChanged(raft.Leadership) { m.p.wakeAll() }
+func (m *machine) LeadershipChanged(l raft.Leadership) {
+	g := m.p.group.Load()
+	m.p.delivery.Activity().NoteLeader(l.Ready, g != nil && l.Leader != raft.NoNode && l.Leader != g.Host())
+	m.p.wakeAll()
+}

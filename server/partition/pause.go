@@ -7,9 +7,14 @@ import (
 	"balsa/server/cluster"
 )
 
-// wakeResumed wakes the waiting fetches of the groups whose pause may have ended between two images.
-// They would otherwise wait for the next record or the next sweep.
+// wakeResumed wakes the waiting fetches of the groups whose pause or reservation may have ended between
+// two images. They would otherwise wait for the next record, the next sweep or their timeout.
 func (m *Manager) wakeResumed(before, after *cluster.Image) {
+	if before.Routing != after.Routing {
+		for _, p := range m.Partitions() {
+			p.delivery.WakeUnreserved()
+		}
+	}
 	if sameMap(before.GroupConfigs, after.GroupConfigs) {
 		return
 	}

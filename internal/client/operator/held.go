@@ -46,6 +46,9 @@ func WhyHeld(h *queue.Held) (lines []string) {
 	return lines
 }
 
+// WhyReserved explains queue.Stats.Reserved.
+const WhyReserved = "an exclusive or single active AMQP consumer gets all messages; other workers wait until it leaves"
+
 // WhyFull says what a full queue with an overflow mode does.
 func WhyFull(overflow string) string {
 	if overflow == queueing.DropHead {

@@ -76,6 +76,9 @@ func (c *statsCmd) Run(ctx context.Context, std *cli.Streams) error {
 		if s.Paused {
 			fmt.Fprintln(std.Err, pausedNote(s.Queue, s.Group))
 		}
+		if s.Reserved {
+			fmt.Fprintf(std.Err, "%s: %s\n", own.Label(s.Queue), operator.WhyReserved)
+		}
 		if s.InFlightLimit > 0 {
 			fmt.Fprintf(std.Err, "%s: %s\n", s.Queue, inFlightNote(s))
 		}
@@ -154,6 +157,9 @@ func (q *queueClient) explainWaiting(ctx context.Context, name, group string, no
 	}
 	stats, _ := q.Stats(ctx, name)
 	for _, s := range stats {
+		if s.Group == group && s.Reserved {
+			return fmt.Errorf("%w; %s", nothing, operator.WhyReserved)
+		}
 		if s.Group == group && s.InFlightLimit > 0 {
 			return fmt.Errorf("%w; %s", nothing, inFlightNote(s))
 		}
