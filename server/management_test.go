@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
@@ -180,4 +181,24 @@ func TestManagementAPIFollowsACLs(t *testing.T) {
 	}
 	as("root:secret@").want("GET queues?columns=name", 200,
 		`[{"name":"ann-jobs"},{"name":"bob-jobs"},{"name":"plans"}]`)
+}
+
+func TestLengthOfAHiddenGroupStaysHidden(t *testing.T) {
+	d, o := secureAMQP(t, "SASL_SSL")
+	d.setPassword("ann", "secret")
+	o.User, o.Password = "ann", "secret"
+	queues := queue.New(d.server.Client(d.server.self()))
+	_, err := queues.Create(t.Context(), queue.Spec{Name: "ann-jobs", Groups: []string{"bob-workers"}, Partitions: 1})
+	d.check(err)
+	d.check(queues.Send(t.Context(), "ann-jobs", &kgo.Record{}, &kgo.Record{}).FirstErr())
+	_, err = queues.Receive(t.Context(), "ann-jobs", queue.ReceiveOptions{Group: "bob-workers", Max: 1})
+	d.check(err)
+	reply := amqpclient.Connect(t, o).Do(&amqp.QueueDeclare{Queue: "ann-jobs", Passive: true})
+	if got := reply.Method.(*amqp.QueueDeclareOK).Messages; got != 2 {
+		t.Errorf("a declaration counts %d messages, want the 2 that are stored", got)
+	}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: o.TLS}}
+	defer client.CloseIdleConnections()
+	ann := managementClient{t, client, "https://ann:secret@" + d.server.frontEnds.management.Addr()}
+	ann.want("GET queues/%2F/ann-jobs?columns=messages_ready", 200, `{"messages_ready":2}`)
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/keylimit"
 	"balsa/internal/timers"
@@ -96,9 +95,7 @@ func (s *Server) sqsLength(
 	if t == nil {
 		return 0, 0, 0, &queue.NotFoundError{Queue: name}
 	}
-	options := queuestate.Options{Confirm: queuestate.ConfirmOwn, Sees: func(topic string) bool {
-		return rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
-	}}
+	options := queuestate.Options{Confirm: queuestate.ConfirmOwn, Rights: rights}
 	var q queuestate.Queue
 	timers.FollowLeader(ctx, maxCounting, func() bool {
 		q = s.queueStates.Ask(ctx, image, options, t)[0]

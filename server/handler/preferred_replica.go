@@ -26,6 +26,9 @@ func (f *fetching) preferredReplica(img *cluster.Image, t *cluster.Topic, number
 	if !f.rackAware() || rack == "" || t.Internal() || img.Brokers[node].Rack == rack {
 		return -1
 	}
+	if q := img.Routing.Queue(t.Name); q != nil && (q.AutoDelete || q.Expires() > 0) {
+		return -1 // such a queue is deleted unless its leader sees a use
+	}
 	if f.broker.Metadata.Leader(t.ID, number).Leader != node {
 		return -1
 	}

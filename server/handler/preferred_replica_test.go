@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/routing"
 	"balsa/raft"
 )
 
@@ -31,6 +32,10 @@ func TestPreferredReadReplica(t *testing.T) {
 		{"out of service", 18, "r2", false, func(w *world) { w.aside = map[raft.NodeID]bool{2: true} }, -1},
 		{"behind, but it has the offset", 18, "r2", false, func(w *world) { w.replica(idT, 0).behind = 2 }, 2},
 		{"behind the offset", 18, "r2", false, func(w *world) { w.replica(idT, 0).behind = 3 }, -1},
+		{"a queue that goes without use", 18, "r2", false, func(w *world) {
+			name := routing.Name{VHost: routing.DefaultVHost, Name: w.image.Topics[idT].Name}
+			w.image.Routing = w.image.Routing.Apply(routing.Change{Entry: &routing.Queue{Name: name, AutoDelete: true}})
+		}, -1},
 		{"yet to be filled", 18, "r2", false, func(w *world) { w.image.Topics[idT].Partitions[0].Adding = []raft.NodeID{2} }, -1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -60,7 +60,7 @@ func (e *Exchange) Fields(f *wire.Fields) {
 func (q *Queue) Fields(f *wire.Fields) {
 	nameFields(f, &q.Name.VHost, &q.Name.Name)
 	applied, altered := !q.Applied.IsZero(), len(q.Altered) > 0
-	flagFields(f, &q.Durable, &q.AutoDelete, &applied, &q.Name.Hashed, &altered)
+	flagFields(f, &q.Durable, &q.AutoDelete, &applied, &q.Name.Hashed, &altered, &q.Spared)
 	q.Exclusive.Fields(f)
 	tableFields(f, &q.Arguments)
 	tableFields(f, &q.Policy)

@@ -36,7 +36,8 @@ const (
 	// Restore gives a topic that came from a backup the declaration that it had there. Its configs came
 	// with it, so they change only as far as the policies have.
 	Restore
-	// Leave is Delete for a consumer whose auto-delete queue must stay. It needs queueing.SourcesLevel.
+	// Leave is Delete for a consumer whose auto-delete queue may have other workers: see Queue.Spared. It
+	// needs queueing.SourcesLevel.
 	Leave
 )
 
@@ -289,7 +290,8 @@ func (p *planner) queue(q *Queue) *amqp.Error {
 		p.use(current)
 	case Expire:
 		unused := q.IsExclusive() || !p.InUse(topic)
-		if current != nil && current.Used == q.Used && current.Exclusive == q.Exclusive && unused {
+		same := current != nil && current.Used == q.Used && current.Spared == q.Spared
+		if same && current.Exclusive == q.Exclusive && unused {
 			p.removeQueue(topic)
 		}
 	case Delete, DeleteUnused:
@@ -315,7 +317,7 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 		if err := cmp.Or(q.check(), p.checkPrefix(q.Name), p.checkNamesake(q.Name)); err != nil {
 			return err
 		}
-		return p.putNew(edited(q, func(q *Queue) { q.Used, q.Altered = 0, nil }))
+		return p.putNew(edited(q, func(q *Queue) { q.Used, q.Altered, q.Spared = 0, nil, false }))
 	}
 	reach, kind := p.reachAsQueue, q.kind()
 	if q.IsStream() && p.Kind(q.Name.Topic()) == StreamTopic {
@@ -342,7 +344,16 @@ func (p *planner) declareQueue(q, current *Queue) *amqp.Error {
 	if err != nil {
 		return err
 	}
-	return p.redeclare(current)
+	return p.redeclare(p.revive(current))
+}
+
+// revive ends Queue.Spared, and returns the new entry. q may be nil.
+func (p *planner) revive(q *Queue) *Queue {
+	if q != nil && q.Spared {
+		q = edited(q, func(q *Queue) { q.Spared = false })
+		p.put(q)
+	}
+	return q
 }
 
 func (p *planner) use(q *Queue) {
@@ -423,8 +434,11 @@ func (p *planner) consumer(c *Consumer) *amqp.Error {
 	topic := c.Queue.Topic()
 	q := p.Queue(topic)
 	if p.Verb == Leave || p.Verb.deletes() {
-		stays := q == nil || !q.AutoDelete || p.Verb == Leave || p.Verb == Lose && q.Durable
-		if p.remove(c) && !stays && !p.InUse(topic) {
+		switch {
+		case !p.remove(c) || q == nil || !q.AutoDelete || p.InUse(topic) || p.Verb == Lose && q.Durable:
+		case p.Verb == Leave:
+			p.put(edited(q, func(q *Queue) { q.Spared, q.Used = true, p.Version }))
+		default:
 			p.removeQueue(topic)
 		}
 		return nil
@@ -446,6 +460,7 @@ func (p *planner) consumer(c *Consumer) *amqp.Error {
 		}
 		arrival = max(arrival, other.Rank&arrivalMask+1)
 	}
+	p.revive(q)
 	p.put(edited(c, func(c *Consumer) { c.Rank = c.rankAt(q, arrival) }))
 	return nil
 }

@@ -18,7 +18,7 @@ func (p *planner) restoreQueue(q, current *Queue) *amqp.Error {
 	case q.IsStream() != (kind == StreamTopic):
 		return failed("the cleanup.policy of %s does not fit its declaration", q.Name.AsQueue())
 	}
-	declared := edited(AsDeclared(q).(*Queue), func(q *Queue) { q.Used, q.Altered = 0, nil })
+	declared := edited(AsDeclared(q).(*Queue), func(q *Queue) { q.Used, q.Altered, q.Spared = 0, nil, false })
 	if err := declared.check(); err != nil {
 		return err
 	}

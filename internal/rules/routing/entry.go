@@ -73,8 +73,11 @@ type Queue struct {
 	// Altered has the values that somebody has set in the configs of Settings, as strings by config.
 	Altered amqp.Table
 	Owner   Owner // for the dead-letter exchange
-	// Used is the version of the metadata at the last Use. Only release 0.5 needs it.
+	// Used is the version of the metadata at the last Use or Leave.
 	Used uint64
+	// Spared says that this auto-delete queue has outlasted its last consumer, by the verb Leave. It
+	// expires when its other workers have gone, unless a client declares it or consumes it again.
+	Spared bool
 }
 
 // Binding routes from an exchange to a queue, a stream or an exchange in the same virtual host.

@@ -47,8 +47,8 @@ func For05(entry Entry) Entry {
 	case *QuorumDefault:
 		return nil
 	case *Queue:
-		if len(e.Altered) > 0 {
-			return edited(e, func(q *Queue) { q.Altered = nil })
+		if len(e.Altered) > 0 || e.Spared {
+			return edited(e, func(q *Queue) { q.Altered, q.Spared = nil, false })
 		}
 	}
 	return entry

@@ -226,3 +226,13 @@ func Visible(entry Entry, user Rights) bool {
 	}
 	return false
 }
+
+// SeesTopic says whether a user may describe a topic. nil has all rights.
+func SeesTopic(r Rights, topic string) bool {
+	return r == nil || r.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
+}
+
+// SeesGroup is SeesTopic for a group.
+func SeesGroup(r Rights, group string) bool {
+	return r == nil || r.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group)
+}

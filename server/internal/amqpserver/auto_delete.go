@@ -13,8 +13,8 @@ import (
 // consumer of an auto-delete queue.
 const pollPause = 5 * time.Second
 
-// sparePolledQueues changes the removals of consumers, so that no auto-delete queue goes while a worker of
-// another protocol uses it. If its leaders do not tell, the queue goes as its client has declared.
+// sparePolledQueues changes the removals of consumers, so that an auto-delete queue goes at once only if
+// its leaders know of no worker of another protocol. Otherwise it expires later: see expires.go.
 func (s *Server) sparePolledQueues(ops []routing.Operation) {
 	image := s.Machine.Image()
 	if image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel {
@@ -35,11 +35,20 @@ func (s *Server) sparePolledQueues(ops []routing.Operation) {
 			}
 		}
 	}
-	for i, q := range s.States.Ask(s.life, image, queuestate.Options{Use: true}, topics...) {
-		if q.Known && q.Idle.Pollers < pollPause {
-			for _, op := range removals[topics[i].Name] {
+	for i, state := range s.States.Ask(s.life, image, queuestate.Options{Use: true}, topics...) {
+		for _, op := range removals[topics[i].Name] {
+			if spares(op.Verb, topics[i], state) {
 				op.Verb = routing.Leave
 			}
 		}
 	}
+}
+
+// spares says whether an auto-delete queue outlasts the removal of a consumer.
+func spares(removal routing.Verb, t *cluster.Topic, state queuestate.Queue) bool {
+	if state.Known {
+		return state.Idle.Pollers < pollPause
+	}
+	// With Lose the queue is not durable. It ends with its only replica, so that its client can declare it anew.
+	return removal != routing.Lose || len(t.Partitions[0].Replicas) > 1
 }

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
@@ -16,13 +15,11 @@ import (
 // messageCount returns the ready messages of a queue, for a field of AMQP.
 func messageCount(q queuestate.Queue) uint32 { return uint32(min(q.Ready, math.MaxUint32)) }
 
-// askLeaders returns the state of a queue, with the subscriptions that the client may see. It waits
+// askLeaders returns the state of a queue, as far as the client may see it. It waits
 // through a failover.
 func (c *conn) askLeaders(name routing.Name, confirm queuestate.Confirmation) (q queuestate.Queue, _ *amqp.Error) {
 	s := c.server
-	options := queuestate.Options{Confirm: confirm, Sees: func(topic string) bool {
-		return s.Rights(c.caller).May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
-	}}
+	options := queuestate.Options{Confirm: confirm, Rights: s.Rights(c.caller)}
 	exists := true
 	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {
 		image := s.Machine.Image()
@@ -46,7 +43,8 @@ func (c *conn) askLeaders(name routing.Name, confirm queuestate.Confirmation) (q
 func (c *conn) countDeclared(name routing.Name) (uint32, *amqp.Error) {
 	s, topic := c.server, name.Topic()
 	q, err := c.askLeaders(name, queuestate.ConfirmOwn)
-	if err != nil || s.state().Queue(topic) == nil || s.isStream(name) {
+	if err != nil || s.state().Queue(topic) == nil || s.isStream(name) ||
+		!routing.SeesGroup(s.Rights(c.caller), topic) {
 		return messageCount(q), err
 	}
 	if q.Group == topic {

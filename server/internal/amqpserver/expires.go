@@ -15,9 +15,10 @@ import (
 	"balsa/server/peer"
 )
 
-// The controller deletes a queue with x-expires. It knows the queue's AMQP consumers and declarations.
-// The leaders of its partitions know all other use, and the controller asks them when its own time has
-// passed. Each doubt postpones the deletion. See docs/internals/adr/0047-queue-state.md.
+// The controller deletes an unused queue that has x-expires or is routing.Queue.Spared. It knows the
+// queue's AMQP consumers and declarations. The leaders of its partitions know all other use, and the
+// controller asks them when its own time has passed. Each doubt postpones the deletion. See
+// docs/internals/adr/0047-queue-state.md.
 
 const (
 	expiryInterval = 500 * time.Millisecond
@@ -33,11 +34,11 @@ const (
 type expiry struct {
 	mu       sync.Mutex // guards the fields below
 	topology routing.Topology
-	queues   map[string]*expiring // by topic; those of topology with x-expires
+	queues   map[string]*expiring // by topic; those of topology that can expire
 	ran      time.Time            // when a round last ran
 }
 
-// expiring is a queue with x-expires.
+// expiring is a queue that can expire.
 type expiring struct {
 	entry   *routing.Queue
 	topic   cluster.TopicID
@@ -46,7 +47,12 @@ type expiring struct {
 }
 
 // lifetime returns for how long a queue must be unused.
-func lifetime(q *routing.Queue) time.Duration { return q.Expires() + answerTime }
+func lifetime(q *routing.Queue) time.Duration {
+	if q.Spared && (q.Expires() == 0 || q.Expires() > pollPause) {
+		return pollPause + answerTime
+	}
+	return q.Expires() + answerTime
+}
 
 // postpone delays the deletion, because clients may have failed to reach the queue until now.
 func (q *expiring) postpone(now time.Time) {
@@ -59,7 +65,7 @@ func (q *expiring) noteUse(at time.Time) {
 	}
 }
 
-// expireQueues deletes the queues whose x-expires has passed, until ctx ends.
+// expireQueues deletes the queues whose time has passed, until ctx ends.
 func (s *Server) expireQueues(ctx context.Context) {
 	var old oldController
 	timers.Every(ctx, expiryInterval, func() {
@@ -107,17 +113,17 @@ func (e *expiry) due(image *cluster.Image, controls bool, now time.Time) (due []
 	return due
 }
 
-// follow collects the queues with x-expires. The caller holds e.mu.
+// follow collects the queues that can expire. The caller holds e.mu.
 func (e *expiry) follow(image *cluster.Image, now time.Time) {
 	before := e.queues
 	e.topology, e.queues = image.Routing, map[string]*expiring{}
 	for entry := range image.Routing.Queues() {
-		if entry.Expires() == 0 {
+		if entry.Expires() == 0 && !entry.Spared {
 			continue
 		}
 		t := image.TopicsByName[entry.Name.Topic()] // a declaration comes and goes with its topic
 		q := before[t.Name]
-		if q == nil || q.topic != t.ID || q.entry.Used != entry.Used || q.entry.Expires() != entry.Expires() {
+		if q == nil || q.topic != t.ID || q.entry.Used != entry.Used || lifetime(q.entry) != lifetime(entry) {
 			q = &expiring{topic: t.ID, since: now}
 		}
 		q.entry, e.queues[t.Name] = entry, q
@@ -169,12 +175,18 @@ func (e *expiry) endDeletions(due []*cluster.Topic) {
 	}
 }
 
-// serveRenewal starts a queue's time anew. If it comes too late, it returns after the deletion. So a
-// client never gets declare-ok for a queue that is about to go.
-func (e *expiry) serveRenewal(ctx context.Context, _ raft.NodeID, topic renewal) (peer.Empty, error) {
+// serveRenewal answers with a version of the metadata that has the deletion, if the renewal came too late.
+// So a client never gets declare-ok for a queue that is about to go.
+func (s *Server) serveRenewal(ctx context.Context, _ raft.NodeID, topic renewal) (renewed, error) {
+	err := s.expiry.renew(ctx, string(topic))
+	return renewed(s.Machine.Image().Version), err
+}
+
+// renew starts a queue's time anew. If it comes too late, it returns after the deletion.
+func (e *expiry) renew(ctx context.Context, topic string) error {
 	var deleted chan struct{}
 	e.mu.Lock()
-	if q := e.queues[string(topic)]; q != nil {
+	if q := e.queues[topic]; q != nil {
 		q.since, deleted = time.Now(), q.deleted
 	}
 	e.mu.Unlock()
@@ -182,10 +194,10 @@ func (e *expiry) serveRenewal(ctx context.Context, _ raft.NodeID, topic renewal)
 		select {
 		case <-deleted:
 		case <-ctx.Done():
-			return peer.Empty{}, ctx.Err()
+			return ctx.Err()
 		}
 	}
-	return peer.Empty{}, nil
+	return nil
 }
 
 // renew tells the controller that a client has declared a queue. The queue may be gone afterwards.
@@ -211,11 +223,16 @@ func (s *Server) sendRenewal(ctx context.Context, topic string) error {
 	if controller == raft.NoNode {
 		return peer.ErrNotKnown
 	}
-	_, err := peer.Call(ctx, s.Peers, controller, renewalService, renewal(topic))
+	version, err := peer.Call(ctx, s.Peers, controller, renewalService, renewal(topic))
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, maxExpiryGap)
+		defer cancel()
+		_, err = s.Machine.WaitVersion(ctx, uint64(version))
+	}
 	return err
 }
 
-const renewalService peer.Service[renewal, peer.Empty] = peer.Renewal
+const renewalService peer.Service[renewal, renewed] = peer.Renewal
 
 // renewal names the topic of a queue.
 type renewal string
@@ -224,4 +241,13 @@ type renewal string
 func (r *renewal) Fields(f *peer.Fields) {
 	f.Version(1)
 	f.Str((*string)(r))
+}
+
+// renewed is a version of the metadata.
+type renewed uint64
+
+// Fields implements peer.Message.
+func (r *renewed) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.Uint(f, r)
 }

@@ -7,6 +7,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/rules/routing"
+	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/internal/flow"
 	"balsa/server/internal/queuestate"
@@ -47,6 +48,7 @@ func (w *expiryWorld) round() ([]*cluster.Topic, bool) {
 func TestExpiry(t *testing.T) {
 	const never = 100
 	routed := amqp.Table{}.With(routing.ArgDeadLetterExchange, "x")
+	spare := func(w *expiryWorld) { w.put(&routing.Queue{Name: w.entry.Name, Spared: true}) }
 	for name, c := range map[string]struct {
 		arguments amqp.Table
 		at6       func(*expiryWorld)
@@ -54,7 +56,7 @@ func TestExpiry(t *testing.T) {
 	}{
 		"unused":           {want: 10},
 		"a worker":         {at6: func(w *expiryWorld) { w.used = time.Now() }, want: 16},
-		"a declaration":    {at6: func(w *expiryWorld) { _, _ = w.serveRenewal(t.Context(), 1, "q") }, want: 16},
+		"a declaration":    {at6: func(w *expiryWorld) { _ = w.renew(t.Context(), "q") }, want: 16},
 		"a consumer":       {at6: func(w *expiryWorld) { w.put(&routing.Consumer{Queue: w.entry.Name}) }, want: never},
 		"a silent leader":  {at6: func(w *expiryWorld) { w.state.Known = false }, want: never},
 		"a leader of 0.5":  {at6: func(w *expiryWorld) { w.state.Old = true }, want: never},
@@ -65,6 +67,11 @@ func TestExpiry(t *testing.T) {
 		"a use by 0.5": {at6: func(w *expiryWorld) {
 			w.put(&routing.Queue{Name: w.entry.Name, Arguments: w.entry.Arguments, Used: 7})
 		}, want: 16},
+		"a spared queue": {at6: spare, want: 12},
+		"a spared queue with a silent leader": {at6: func(w *expiryWorld) {
+			spare(w)
+			w.state.Known = false
+		}, want: never},
 		"a dead letter": {routed, func(w *expiryWorld) { w.state.DeadLettering = 1 }, never},
 		"a message that expires in time": {
 			routed.With(routing.ArgMessageTTL, int32(9000)), func(w *expiryWorld) { w.state.Ready = 1 }, never,
@@ -99,10 +106,7 @@ func TestLateRenewalWaitsForTheDeletion(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		answered := make(chan error, 1)
-		go func() {
-			_, err := w.serveRenewal(t.Context(), 1, "q")
-			answered <- err
-		}()
+		go func() { answered <- w.renew(t.Context(), "q") }()
 		if synctest.Wait(); len(answered) > 0 {
 			t.Fatal("the renewal was answered during the deletion")
 		}
@@ -110,4 +114,25 @@ func TestLateRenewalWaitsForTheDeletion(t *testing.T) {
 			t.Error("the renewal has failed")
 		}
 	})
+}
+
+func TestAutoDeleteNeedsProof(t *testing.T) {
+	idle := queuestate.Queue{Known: true, Idle: flow.Idle{Pollers: pollPause}}
+	for name, c := range map[string]struct {
+		verb     routing.Verb
+		replicas int
+		state    queuestate.Queue
+		spared   bool
+	}{
+		"no worker":             {routing.Delete, 3, idle, false},
+		"a worker":              {routing.Delete, 3, queuestate.Queue{Known: true}, true},
+		"a silent leader":       {routing.Delete, 1, queuestate.Queue{}, true},
+		"a failover":            {routing.Lose, 3, queuestate.Queue{}, true},
+		"its only node is gone": {routing.Lose, 1, queuestate.Queue{}, false},
+	} {
+		topic := &cluster.Topic{Partitions: []cluster.Partition{{Replicas: make([]raft.NodeID, c.replicas)}}}
+		if got := spares(c.verb, topic, c.state); got != c.spared {
+			t.Errorf("%s: spared is %v", name, got)
+		}
+	}
 }

@@ -163,7 +163,7 @@ func (ch *channel) deleteQueue(m *amqp.QueueDelete) *amqp.Error {
 	waiting, err := c.askLeaders(name, queuestate.ConfirmAll)
 	switch ok.Messages = messageCount(waiting); {
 	case err != nil:
-	case m.IfEmpty && waiting.Ready+waiting.Delayed+waiting.DeadLettering > 0:
+	case m.IfEmpty && !waiting.Empty:
 		err = failed("%s not empty", name.AsQueue())
 	case state.Queue(name.Topic()) == nil: // it may have further groups
 		err = queueError(name, c.client.Queues.Drop(ch.server.life, name.Topic()))

@@ -132,7 +132,7 @@ func New(c Config) *Server {
 	s.operations.flush, s.replies.flush, s.listings.flush = s.decide, s.sendReplies, s.list
 	peer.Handle(c.Peers, repliesService, s.serveReplies)
 	peer.Handle(c.Peers, holdersService, s.serveHolders)
-	peer.Handle(c.Peers, renewalService, s.expiry.serveRenewal)
+	peer.Handle(c.Peers, renewalService, s.serveRenewal)
 	s.traffic.follow(c.Machine.Image)
 	peer.Handle(c.Peers, trafficService, s.serveTraffic)
 	return s

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -50,8 +51,8 @@ type Options struct {
 	Confirm Confirmation
 	// Use asks for Queue.Idle.
 	Use bool
-	// Sees says whether the subscription to a topic counts. nil: all do.
-	Sees func(topic string) bool
+	// Rights leaves out the groups and the subscriptions that a user may not describe. nil: all count.
+	Rights routing.Rights
 }
 
 // followTime is how long Ask follows leaders that move.
@@ -63,14 +64,14 @@ func (s *Service) Ask(ctx context.Context, image *cluster.Image, o Options, topi
 	var questions []question
 	ends := make([]int, len(topics))
 	for i, t := range topics {
-		questions = s.appendQuestions(questions, image, t, o.Sees)
+		questions = s.appendQuestions(questions, image, t, o)
 		ends[i] = len(questions)
 	}
 	all := make(answers, len(questions))
 	timers.FollowLeader(ctx, followTime, func() bool { return !s.askLeaders(ctx, image, o, questions, all) })
 	queues, begin := make([]Queue, len(topics)), 0
 	for i, t := range topics {
-		queues[i], begin = sum(t, all[begin:ends[i]]), ends[i]
+		queues[i], begin = sum(t, all[begin:ends[i]], o), ends[i]
 	}
 	return queues
 }

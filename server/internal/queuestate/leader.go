@@ -3,7 +3,7 @@
 // itself. See docs/internals/adr/0047-queue-state.md.
 //
 // leader.go answers for one partition, ask.go finds the leaders, and queue.go adds their answers up.
-// The package checks no rights.
+// The caller checks the right on the queue itself.
 package queuestate
 
 import (

@@ -28,13 +28,16 @@ func (l *Length) add(other Length) {
 //
 // Its length is that of the group with its name, with that group's subscriptions. If there is no such
 // group, it is that of the group that is furthest behind, and the counts are those of all groups. Where a
-// group has not begun, and in a stream, all stored messages are ready.
+// group has not begun, in a stream, and for a user who sees no group, all stored messages are ready.
 type Queue struct {
 	// Known is false unless the leaders of all partitions have answered. Then the other fields are zero.
 	Known bool
 	Length
 	Group  string      // whose length it is; empty: there is none
 	Leader raft.NodeID // of the first partition
+	// Empty says that all messages are finished or in flight. Without a group of the queue's name, that
+	// holds for each group. It does not depend on the user's rights on groups.
+	Empty bool
 
 	Published routing.Count // Total counts since the queue was created
 	Counts    flow.Counts   // each Total counts since the leader's start
@@ -47,9 +50,7 @@ type Queue struct {
 
 // appendQuestions appends the questions about a topic's own partitions, and then those about its
 // subscriptions.
-func (s *Service) appendQuestions(
-	all []question, image *cluster.Image, own *cluster.Topic, sees func(string) bool,
-) []question {
+func (s *Service) appendQuestions(all []question, image *cluster.Image, own *cluster.Topic, o Options) []question {
 	add := func(t *cluster.Topic, q question) {
 		for p := range int32(len(t.Partitions)) {
 			q.TopicPartition = cluster.TopicPartition{Topic: t.ID, Partition: p}
@@ -63,7 +64,8 @@ func (s *Service) appendQuestions(
 	add(own, question{group: own.Name, orOthers: true})
 	for config := range image.GroupConfigs[own.Name] {
 		name, subscribes := strings.CutPrefix(config, cluster.ShareFilterPrefix)
-		if t := image.TopicsByName[name]; subscribes && t != nil && name != own.Name && (sees == nil || sees(name)) {
+		t := image.TopicsByName[name]
+		if subscribes && t != nil && name != own.Name && routing.SeesTopic(o.Rights, name) {
 			add(t, question{group: own.Name})
 		}
 	}
@@ -71,7 +73,7 @@ func (s *Service) appendQuestions(
 }
 
 // sum adds up the answers to the questions of appendQuestions.
-func sum(t *cluster.Topic, all answers) Queue {
+func sum(t *cluster.Topic, all answers, o Options) Queue {
 	if len(all) == 0 || slices.ContainsFunc(all, func(a answer) bool { return !a.known }) {
 		return Queue{}
 	}
@@ -90,6 +92,9 @@ func sum(t *cluster.Topic, all answers) Queue {
 			if groups[g.name] == nil {
 				groups[g.name] = new(group)
 			}
+			if g.length.InFlight > 0 { // this also covers the subscriptions
+				q.Idle.All = 0
+			}
 			g.length.Ready -= a.stored
 			groups[g.name].length.add(g.length)
 			groups[g.name].counts.Add(g.counts)
@@ -98,8 +103,13 @@ func sum(t *cluster.Topic, all answers) Queue {
 	if own := groups[t.Name]; own != nil {
 		groups = map[string]*group{t.Name: own}
 	}
+	q.Empty = len(groups) > 0 || stored == 0
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		g := groups[name]
+		q.Empty = q.Empty && stored+g.length.Ready+g.length.Delayed+g.length.DeadLettering == 0
+		if !routing.SeesGroup(o.Rights, name) {
+			continue
+		}
 		if q.Counts.Add(g.counts); q.Group == "" || g.length.Ready+g.length.InFlight > q.Ready+q.InFlight {
 			q.Group, q.Length = name, g.length
 		}

@@ -87,7 +87,7 @@ func (r *request) measure(queues []*queue, wantsTraffic bool) (traffic amqpserve
 	if wantsTraffic {
 		asking.Go(func() { traffic = r.Traffic(r.ctx) })
 	}
-	states := r.States.Ask(r.ctx, r.image, queuestate.Options{}, topics...)
+	states := r.States.Ask(r.ctx, r.image, queuestate.Options{Rights: r.rights}, topics...)
 	asking.Wait()
 	for i, q := range queues {
 		if q.Queue, q.counted = states[i], states[i].Known && !states[i].OnlyLength; q.stream {
