@@ -68,11 +68,11 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 		Filter: image.ShareFilter(group, p.Topic), Fair: c.Fair, Limits: keylimit.Read(image.GroupConfigs[group]),
 		Paused: keylimit.Paused(image.GroupConfigs[group], p.Topic), Queue: p.queueRules(image),
 	}
-	// A queue's consumer reads only the queue and its subscriptions.
-	config.Reserved = (group == p.Topic || config.Filter != "") && image.Routing.Reserved(group)
 	if _, _, ok := image.Routing.Queue(p.Topic).DeadLetterExchange(); ok && group == p.Topic {
 		config.DeadLetterTopic = cmp.Or(config.DeadLetterTopic, routing.ToExchange)
 	}
+	// A queue's consumer reads only the queue and its subscriptions.
+	config.Reserved = (group == p.Topic || config.Filter != "") && image.Routing.Reserved(group)
 	if m.Verdict != nil {
 		config.Verdict = m.Verdict(image, group, p.Topic)
 	}
