@@ -122,7 +122,19 @@ var errStalled = errors.New("the disk of this replica takes no entries")
 func (t *groupTransport) AppendEntries(id hraft.ServerID, _ hraft.ServerAddress, req *hraft.AppendEntriesRequest,
 	resp *hraft.AppendEntriesResponse,
 ) error {
+	t.skipTrimmed(req)
 	return t.brakeIfClosed(t.appendTo(parseNode(string(id)), req, resp))
+}
+
+// skipTrimmed begins a request at the log start, if the library has begun it one entry earlier. GetLog
+// gives only the term of that entry. A follower that lacks it refuses, and then gets a position.
+func (t *groupTransport) skipTrimmed(req *hraft.AppendEntriesRequest) {
+	if t.plog == nil || len(req.Entries) == 0 {
+		return
+	}
+	if first := req.Entries[0]; first.Index+1 == uint64(t.plog.FirstIndex()) {
+		req.PrevLogEntry, req.PrevLogTerm, req.Entries = first.Index, first.Term, req.Entries[1:]
+	}
 }
 
 func (t *groupTransport) appendTo(node NodeID, req *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) error {

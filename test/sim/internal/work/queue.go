@@ -79,7 +79,9 @@ func (c *Client) queues() *queue.Queues { return queue.New(tap{c.Kafka(), c}) }
 
 func (q *queueWork) Create(c *Client) error {
 	spec := q.spec()
-	spec.IfNotExists = q.Has(plan.Inherited)
+	if spec.IfNotExists = q.Has(plan.Inherited); spec.IfNotExists {
+		spec.DeadLetters = q.Topic + queue.DeadLetterSuffix // an existing queue gets only what is named
+	}
 	_, err := c.queues().Create(c.Ctx, spec)
 	if err == nil && q.Has(plan.Inherited) {
 		err = q.inherit(c)
