@@ -142,6 +142,7 @@ func (s *shard) finish(e proposedEntry) {
 	if errors.Is(err, raft.ErrLeadershipLost) || errors.Is(err, raft.ErrClosed) {
 		s.abandonedEpoch = s.epoch
 	}
+	s.retryAt = now.Add(retryTerm) // a new term may write at once, and fail again
 	s.stepDown()
 }
 
@@ -163,7 +164,7 @@ func (s *shard) fireTimers() {
 	if s.leader == nil {
 		// A refused proposal may leave the leadership as it was. Then LeadershipChanged is not
 		// called.
-		if s.mayBeginAgain() {
+		if s.mayBeginAgain() && !time.Now().Before(s.retryAt) {
 			s.leadership = s.group.Leadership()
 			s.followLeadership(time.Now())
 		}
@@ -195,7 +196,7 @@ func (s *shard) untilWake() time.Duration {
 	case s.leader != nil:
 		s.wakeAt = s.nextDeadline()
 	case s.mayBeginAgain():
-		s.wakeAt = now.Add(retryTerm)
+		s.wakeAt = s.retryAt
 	default:
 		s.wakeAt = now.Add(time.Hour)
 	}

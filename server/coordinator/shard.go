@@ -49,6 +49,7 @@ type shard struct {
 	// abandonedEpoch is an epoch in which the outcome of an entry is unknown. This node does not
 	// coordinate in it again.
 	abandonedEpoch int64
+	retryAt        time.Time // before it, no term follows one that could not write
 
 	queue          []queuedWrite // not proposed yet
 	pendingEntries int           // proposed, but not committed or refused yet
