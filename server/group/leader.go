@@ -95,6 +95,7 @@ type Leader struct {
 	parked     map[*awaitedTask]struct{} // requests that wait for the partitions' leaders
 	timers     timers.Heap
 	retention  timers.Timer
+	leftGroups timers.Timer
 	closed     *kerr.Error         // error for all later responses; nil before Close
 	rights     Rights              // of the client whose request is being handled
 	keepers    map[string][]Keeper // by group: the users of its members
@@ -146,7 +147,9 @@ func NewLeader(env Environment, state *State, now time.Time) *Leader {
 			}
 		}
 	}
-	l.deleteLeftGroups(now)
+	// Not at once: a failed write ends the term, and with a failed log the terms would follow without a pause.
+	l.leftGroups.Fire = l.deleteLeftGroups
+	l.timers.Schedule(&l.leftGroups, now.Add(time.Second))
 	l.retention.Fire = l.checkRetention
 	l.timers.Schedule(&l.retention, now.Add(env.Config.OffsetsRetentionCheckInterval))
 	return l

@@ -1,6 +1,9 @@
 package group
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestNewLeaderDeletesTheGroupOfAQueueThatWasDeletedMeanwhile(t *testing.T) {
 	h := newHarness(t)
@@ -14,6 +17,10 @@ func TestNewLeaderDeletesTheGroupOfAQueueThatWasDeletedMeanwhile(t *testing.T) {
 	h.drain()
 	h.topics.remove("inbox")
 	h.failover()
+	if h.drain(); h.leader.shares["inbox"] == nil {
+		t.Error("the term begins with a write, so a shard with a failed log would spin")
+	}
+	h.advance(time.Second)
 	h.drain()
 	for name, stays := range map[string]bool{"t": true, "inbox": false, "amq.gen-x": false} {
 		if got := h.leader.shares[name] != nil; got != stays {
