@@ -181,7 +181,10 @@ func (h *Host) Call(ctx context.Context, to NodeID, service uint8, payload []byt
 	if p == nil {
 		return nil, fmt.Errorf("%w: node %d", ErrUnreachable, to)
 	}
-	body := append([]byte{service}, payload...)
+	body := h.pool.Get(1 + len(payload))
+	defer h.pool.Put(body) // the link copies it before the request waits
+	body[0] = service
+	copy(body[1:], payload)
 	return p.request(ctx, classData+int(service)%(linkClasses-classData), frameCall, body)
 }
 
