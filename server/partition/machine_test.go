@@ -3,20 +3,14 @@ package partition
 import (
 	"bytes"
 	"context"
-	"sync/atomic"
 	"testing"
 
 	"balsa/log"
-	"balsa/server/delivery"
 	"balsa/server/share"
 )
 
 // replicaOf returns a replica without a Raft group, for tests of its machine.
-func replicaOf(plog *log.Log) *Partition {
-	p := &Partition{plog: plog, changes: new(atomic.Uint64)}
-	p.machine, p.delivery = newMachine(p), delivery.New(context.Background(), delivery.Config{Log: deliveryLog{p}})
-	return p
-}
+func replicaOf(plog *log.Log) *Partition { return detachedMachine(context.Background(), plog).p }
 
 // Version 3 of the machine's state had no share groups, version 4 no deletions of share groups.
 func TestMachineRestoresOldVersions(t *testing.T) {
