@@ -34,6 +34,7 @@ func TestArchivePage(t *testing.T) {
 	tell(t, steps, []mask{
 		{regexp.MustCompile(`cluster [\w-]{22}`), "cluster ID"},
 		{regexp.MustCompile(`checked [\d.]+ .iB`), "checked SIZE"},
+		{regexp.MustCompile(`needs 2\.[34] MiB`), "needs 2.35 MiB"}, // the producer's batches decide the rounding
 		{regexp.MustCompile(`(?m)\d{4}-\d\d-\d\dT\S+$`), "TIME"},
 	})
 }
