@@ -111,6 +111,7 @@ func (s *Server) Traffic(ctx context.Context) Traffic {
 		}
 		addReadings(sum.exchanges, r.exchanges)
 		addReadings(sum.streams, r.streams)
+		addReadings(sum.streams, r.streams05(image))
 	})
 	if slices.Sort(t.Silent); len(t.Silent) > 0 {
 		return t
@@ -140,7 +141,7 @@ func addReadings[K comparable](sum, more map[K]reading) {
 
 func (s *Server) serveTraffic(context.Context, raft.NodeID, peer.Empty) (readings, error) {
 	now := time.Now()
-	return readings{s.traffic.exchanges.read(now), s.traffic.streams.read(now)}, nil
+	return readings{exchanges: s.traffic.exchanges.read(now), streams: s.traffic.streams.read(now)}, nil
 }
 
 const trafficService peer.Service[peer.Empty, readings] = peer.Traffic
@@ -149,11 +150,16 @@ const trafficService peer.Service[peer.Empty, readings] = peer.Traffic
 type readings struct {
 	exchanges map[routing.Name]reading
 	streams   map[cluster.TopicID]reading
+	topics05  map[string]reading // see read05
 }
 
 // Fields implements peer.Message.
 func (r *readings) Fields(f *peer.Fields) {
-	f.Version(2)
+	version := uint8(2) // release 0.5 must not read it, or it would miss this node's counts of queues
+	if peer.Byte(f, &version); version != 2 {
+		r.read05(f, version)
+		return
+	}
 	readingFields(f, &r.exchanges, func(n *routing.Name) {
 		f.Str(&n.VHost)
 		f.Str(&n.Name)
