@@ -42,7 +42,7 @@ func TestSourcesOfSettings(t *testing.T) {
 	s.says("", "queue describe q", "operator policy 'cap'", "argument")
 	s.says("", "queue describe q -o json", `"max-messages"`, `"name": "queue.max.messages"`, `"policy": "cap"`)
 	s.run(file, "import", "rabbitmq", "-")
-	s.commands("queue purge q --yes")
+	s.must("", "queue", "purge", "q", "--yes") // its output depends on when the dropped message is deleted
 	s.run(file, "import", "rabbitmq", "-")
 	golden(t, "sources", varying.ReplaceAllString(s.text.String(), "…"))
 }

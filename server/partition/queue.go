@@ -94,7 +94,7 @@ func (p *Partition) ReclaimQueue(r Reclaimable, committed log.Offset) {
 	g := p.group.Load()
 	starts := p.delivery.Starts()
 	if g != nil && r.decides {
-		p.decideReclaim(g, r.epoch, min(r.limit, max(committed, p.logStartOffset())))
+		p.decideReclaim(g, r.epoch, min(r.limit, committed))
 	}
 	if g == nil || committed == NothingNeeded && (!r.shared || len(starts) == 0) {
 		return
