@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"balsa/internal/rules/queueing"
-	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/peer"
 )
 
 // A leader of release 0.5 knows neither rates nor use. It tells its offsets, and the length of a group
@@ -19,9 +18,7 @@ import (
 
 // IsOldRelease says whether a call has failed because the other node may run release 0.5.
 func IsOldRelease(image *cluster.Image, err error) bool {
-	remote, ok := errors.AsType[*raft.RemoteError](err)
-	return ok && strings.HasPrefix(remote.Text, "no service ") &&
-		image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel
+	return errors.Is(err, peer.ErrNoService) && image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel
 }
 
 func (s *Service) askOldLeader(ctx context.Context, questions []question) answers {
