@@ -2,7 +2,6 @@ package raft
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"sync"
 	"syscall"
@@ -106,7 +105,7 @@ func newStoppedBubbleCluster(t *testing.T, size int, conf log.Config, timing Tim
 		id := NodeID(i + 1)
 		f := vfs.NewFault(vfs.NewMem(), nil)
 		faults = append(faults, f)
-		c.nodes = append(c.nodes, &testNode{c: c, id: id, address: fmt.Sprint(id), dir: t.TempDir(), fs: f, listener: c.pipes.listen(id)})
+		c.nodes = append(c.nodes, &testNode{c: c, id: id, dir: t.TempDir(), fs: f, listener: c.pipes.listen(id)})
 	}
 	return c, faults
 }

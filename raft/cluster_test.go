@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -44,8 +45,8 @@ type testCluster struct {
 type testNode struct {
 	c        *testCluster
 	id       NodeID
-	address  string
-	dir      string // for terms and votes: bbolt needs a real file
+	address  atomic.Pointer[string] // nil while it does not listen on a port
+	dir      string                 // for terms and votes: bbolt needs a real file
 	fs       vfs.FS
 	listener net.Listener
 	host     *Host
@@ -147,13 +148,9 @@ func newGrowingCluster(t *testing.T, size, founders int, conf log.Config) *testC
 	t.Helper()
 	c := &testCluster{t: t, id: GroupID{Topic: [16]byte{9}, Partition: 1}, conf: conf, founders: founders, timing: quick}
 	for i := range size {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.nodes = append(c.nodes, &testNode{
-			c: c, id: NodeID(i + 1), address: l.Addr().String(), dir: t.TempDir(), fs: vfs.NewMem(), listener: l,
-		})
+		n := &testNode{c: c, id: NodeID(i + 1), dir: t.TempDir(), fs: vfs.NewMem()}
+		n.listen()
+		c.nodes = append(c.nodes, n)
 	}
 	for _, n := range c.nodes {
 		n.start()
@@ -180,6 +177,17 @@ func (n *testNode) start() {
 	n.open()
 }
 
+// listen takes a new port. While a node is stopped, any process may get its last one.
+func (n *testNode) listen() {
+	n.c.t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		n.c.t.Fatal(err)
+	}
+	n.listener = l
+	n.address.Store(new(l.Addr().String()))
+}
+
 func (n *testNode) startHost() {
 	t := n.c.t
 	t.Helper()
@@ -187,11 +195,7 @@ func (n *testNode) startHost() {
 		n.listener = n.c.pipes.listen(n.id)
 	}
 	if n.listener == nil {
-		l, err := net.Listen("tcp", n.address)
-		if err != nil {
-			t.Fatal(err)
-		}
-		n.listener = l
+		n.listen()
 	}
 	host, err := NewHost(HostConfig{
 		Node: n.id, Dir: n.dir, Listener: n.listener, Logger: slog.New(cmp.Or(n.c.logs, slog.DiscardHandler)), Timing: n.c.timing,
@@ -203,8 +207,12 @@ func (n *testNode) startHost() {
 			if n.c.pipes != nil {
 				return n.c.pipes.dial(ctx, n.id, to)
 			}
+			address := n.c.nodes[to-1].address.Load()
+			if address == nil {
+				return nil, syscall.ECONNREFUSED
+			}
 			var d net.Dialer
-			return d.DialContext(ctx, "tcp", n.c.nodes[to-1].address)
+			return d.DialContext(ctx, "tcp", *address)
 		},
 	})
 	if err != nil {
@@ -255,6 +263,7 @@ func (n *testNode) stop() {
 	if n.host == nil {
 		return
 	}
+	n.address.Store(nil)
 	if err := n.host.Close(); err != nil {
 		n.c.t.Errorf("stop node %d: %v", n.id, err)
 	}

@@ -11,7 +11,7 @@ import (
 // Node 1 leads.
 func bubbleWithJoiner(t *testing.T) *testCluster {
 	c, _ := newBubbleCluster(t, 3, everyAppend, quick)
-	n := &testNode{c: c, id: 4, address: "4"}
+	n := &testNode{c: c, id: 4}
 	n.wipe()
 	c.nodes = append(c.nodes, n)
 	n.start()

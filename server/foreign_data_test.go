@@ -2,12 +2,14 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
 	"testing"
 
 	"balsa/server/config"
+	"balsa/test/harness"
 )
 
 // The directory of a single node is a majority by itself. In a cluster whose other nodes are down,
@@ -18,8 +20,12 @@ func TestDataOfASingleNodeWaitsForItsPeers(t *testing.T) {
 	if err := runOnce(t, c.DataDir, 1); err != nil {
 		t.Fatal(err)
 	}
+	ports, err := harness.FreePorts(3)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for id := range int32(3) {
-		l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+		l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", fmt.Sprint("127.0.0.1:", ports[id]))
 		if err != nil {
 			t.Fatal(err)
 		}
