@@ -172,7 +172,7 @@ func (p *Plan) entryObjects(ctx context.Context, to int64) (names []name, err er
 }
 
 // restoreVersion changes when a release makes other logs or states of the same objects.
-const restoreVersion = 2
+const restoreVersion = 3
 
 // Digest identifies the objects that the plan reads. Nodes that have the same digest restore the
 // same logs.

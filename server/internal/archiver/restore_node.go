@@ -181,15 +181,9 @@ func (n *NodeRestore) WriteLogs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Each node replays all shards and counts the entries of all partitions, so that all come to
+	// Each node replays all shards and reads the markers of all partitions, so that all come to
 	// the same outcomes.
-	err = logs.replay(ctx, func(g *backup.Group) backup.Target {
-		if g.Topic.Internal() {
-			return backup.Target{Sink: shards[g.ID.Partition]}
-		}
-		return backup.Target{}
-	})
-	if err != nil {
+	if err := logs.replay(ctx, shards); err != nil {
 		return err
 	}
 	if err := n.claimArchive(ctx); err != nil {

@@ -22,6 +22,7 @@ import (
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/coordinator"
 	"balsa/server/partition"
 )
 
@@ -56,6 +57,7 @@ type restoredLogs struct {
 	all     []*rebuilt
 	byGroup map[*backup.Group]*rebuilt
 	tiered  map[cluster.TopicID]bool // see backup.Plan.WereTiered
+	commits *commits                 // of all partitions in the plan, after replay
 	rename  string                   // the new name of the only topic; empty: all keep their names
 }
 
@@ -72,6 +74,7 @@ type rebuilt struct {
 	bytes              int64      // in the log, after replay
 	// outline gets all entries, also those that the log leaves out.
 	outline *partition.Outline
+	finder  *commitFinder
 	expiry  int64 // records before this time are beyond the retention, in ms since 1970
 }
 
@@ -83,12 +86,12 @@ func (r *rebuilt) Begin(first log.Index, base log.Offset, epoch log.Epoch) error
 
 // Append implements backup.Sink.
 func (r *rebuilt) Append(batches []batch.Batch) error {
-	return errors.Join(r.outline.Append(batches), r.Rebuild.Append(batches))
+	return errors.Join(r.outline.Append(batches), r.finder.Append(batches), r.Rebuild.Append(batches))
 }
 
 // Truncate implements backup.Sink.
 func (r *rebuilt) Truncate(from log.Index) error {
-	return errors.Join(r.outline.Truncate(from), r.Rebuild.Truncate(from))
+	return errors.Join(r.outline.Truncate(from), r.finder.Truncate(from), r.Rebuild.Truncate(from))
 }
 
 // archivedTo returns the offset before which the records stay in an archive.
@@ -102,7 +105,7 @@ func (r *rebuilt) archivedTo() log.Offset {
 func newRestoredLogs(at RestoreSite, plan *backup.Plan, dir string) *restoredLogs {
 	return &restoredLogs{
 		RestoreSite: at, plan: plan, dir: dir, byGroup: map[*backup.Group]*rebuilt{}, tiered: plan.WereTiered(),
-		options: log.Options{FS: at.FS, Files: log.NewOpenFiles(restoreOpenFiles)},
+		options: log.Options{FS: at.FS, Files: log.NewOpenFiles(restoreOpenFiles)}, commits: newCommits(plan.Point),
 	}
 }
 
@@ -127,9 +130,9 @@ func (p *restoredLogs) add(
 }
 
 // replay fills the logs in two passes. The first finds the entries that the logs need, and writes
-// nothing. others returns the target of a group that has no log here.
-func (p *restoredLogs) replay(ctx context.Context, others func(*backup.Group) backup.Target) error {
-	write := func(ctx context.Context) error { return p.write(ctx, others) }
+// nothing. shards get the entries of the coordinator shards, if the plan has those.
+func (p *restoredLogs) replay(ctx context.Context, shards []*coordinator.Rebuild) error {
+	write := func(ctx context.Context) error { return p.write(ctx, shards) }
 	for _, step := range []func(context.Context) error{
 		p.checkSegments, p.preview, p.takeEvicted, p.checkSpace, p.checkTiered, write,
 	} {
@@ -198,19 +201,22 @@ func (p *restoredLogs) checkSpace(context.Context) error {
 }
 
 // write is the second pass.
-func (p *restoredLogs) write(ctx context.Context, others func(*backup.Group) backup.Target) error {
+func (p *restoredLogs) write(ctx context.Context, shards []*coordinator.Rebuild) error {
 	for _, r := range p.all {
 		plog, err := partition.NewRebuild(path.Join(p.dir, r.id.String()), p.options, r.config)
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", r.from.Name(), err)
 		}
-		r.Rebuild = plog
+		r.Rebuild, r.finder = plog, p.commits.finder(r.from)
 	}
 	err := p.plan.Replay(ctx, func(g *backup.Group) backup.Target {
 		if r := p.byGroup[g]; r != nil {
 			return backup.Target{Sink: r, Snapshot: true, Segments: !r.tiered}
 		}
-		return others(g)
+		if g.Topic.Internal() {
+			return backup.Target{Sink: shards[g.ID.Partition]}
+		}
+		return backup.Target{Sink: p.commits.finder(g)}
 	}, p.Progress)
 	for _, r := range p.all {
 		r.bytes = r.Size()
@@ -218,13 +224,15 @@ func (p *restoredLogs) write(ctx context.Context, others func(*backup.Group) bac
 	return err
 }
 
-// finish copies the segments of tiered partitions, and completes the logs.
+// finish copies the segments of tiered partitions, and completes the logs. judge decides about an
+// open transaction that no partition has committed.
 func (p *restoredLogs) finish(ctx context.Context, judge func(raft.GroupID) verdict.Judge) error {
 	work, working := errgroup.WithContext(ctx)
 	work.SetLimit(restoreConcurrency)
 	for _, r := range p.all {
 		origin := partition.Origin{
-			State: r.from.State, Index: r.from.Snapshot.Index, Catalog: new(catalog.Catalog), Judge: judge(r.id), Time: p.plan.Point, Voters: r.voters,
+			State: r.from.State, Index: r.from.Snapshot.Index, Catalog: new(catalog.Catalog),
+			Judge: p.commits.before(judge(r.id)), Time: p.plan.Point, Voters: r.voters,
 		}
 		if p.rename != "" {
 			origin.OldName, origin.NewName = r.from.Topic.Name, p.rename

@@ -182,7 +182,7 @@ func (t *topicRestorer) restore(ctx context.Context, topic *cluster.Topic) error
 	if err := errors.Join(t.FS.RemoveAll(logs.dir), t.add(logs, topic)); err != nil {
 		return err
 	}
-	if err := logs.replay(ctx, func(*backup.Group) backup.Target { return backup.Target{} }); err != nil {
+	if err := logs.replay(ctx, nil); err != nil {
 		return err
 	}
 	// No coordinator knows the new topic, so none would end its transactions.

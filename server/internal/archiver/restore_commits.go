@@ -1,0 +1,106 @@
+package archiver
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/verdict"
+	"balsa/log"
+	"balsa/log/batch"
+)
+
+// A coordinator writes the markers of a transaction one partition at a time, and remembers only its
+// last transaction. So a backup can have a commit marker in one partition and none in another, while
+// the coordinator's backup knows nothing of that transaction. The marker then proves the commit.
+
+// commitWindow is how long before the restored point commits are collected. It bounds their memory.
+// A partition whose backup ends earlier than that counts as a loss.
+const commitWindow = 10 * time.Minute
+
+// transaction names one transaction of version 2 (KIP-890), in which each has its own epoch.
+type transaction struct {
+	producerID int64
+	epoch      int16
+}
+
+// commits are the transactions that have a commit marker in some partition of a backup.
+type commits struct {
+	since int64 // older markers are left out, in ms since 1970
+
+	mu   sync.Mutex // guards seen
+	seen map[transaction]bool
+}
+
+func newCommits(point int64) *commits {
+	return &commits{since: point - commitWindow.Milliseconds(), seen: map[transaction]bool{}}
+}
+
+// before returns a judge that commits the transactions with a marker, and asks next about the others.
+// Call it after the replay.
+func (c *commits) before(next verdict.Judge) verdict.Judge {
+	return func(producerID int64, epoch int16) verdict.Outcome {
+		if c.seen[transaction{producerID, epoch}] {
+			return verdict.Commit
+		}
+		return next(producerID, epoch)
+	}
+}
+
+// finder returns the sink that collects the commits of a partition. It ignores the entries of the
+// snapshot, because only the nodes with a replica read those, and all nodes must decide alike.
+func (c *commits) finder(g *backup.Group) *commitFinder {
+	return &commitFinder{commits: c, from: g.Snapshot.Next, open: map[int64]int16{}}
+}
+
+// commitFinder is a backup.Sink.
+type commitFinder struct {
+	*commits
+	from log.Offset
+	open map[int64]int16 // the epochs of the open transactions, by producer
+}
+
+// Begin implements backup.Sink.
+func (*commitFinder) Begin(log.Index, log.Offset, log.Epoch) error { return nil }
+
+// Truncate implements backup.Sink. A commit stays true even if the log has lost its marker.
+func (f *commitFinder) Truncate(log.Index) error {
+	clear(f.open)
+	return nil
+}
+
+// Append implements backup.Sink.
+func (f *commitFinder) Append(batches []batch.Batch) error {
+	for _, b := range batches {
+		switch h := b.Header(); {
+		case h.Kind == batch.KindGap: // it may hide a marker
+			clear(f.open)
+		case h.IsInternal() || !h.IsTransactional() || h.BaseOffset < f.from:
+		case h.IsControl():
+			if err := f.end(&h, b); err != nil {
+				return fmt.Errorf("marker at offset %d: %w", h.BaseOffset, err)
+			}
+		case h.Count > 0: // compaction may leave an empty batch and remove its marker
+			f.open[h.ProducerID] = h.ProducerEpoch
+		}
+	}
+	return nil
+}
+
+// end notes a commit if its marker has raised the epoch. Before version 2 the epoch stays, so the
+// marker does not tell which of the producer's transactions it ends.
+func (f *commitFinder) end(h *batch.Header, b batch.Batch) error {
+	marker, ok, err := batch.ParseEndTransaction(b)
+	if !ok {
+		return err
+	}
+	epoch, open := f.open[h.ProducerID]
+	delete(f.open, h.ProducerID)
+	if open && marker.Commit && marker.ProducerEpoch == epoch+1 && h.MaxTimestamp >= f.since {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.seen[transaction{h.ProducerID, epoch}] = true
+	}
+	return nil
+}
