@@ -28,22 +28,23 @@ func TestACommitMarkerDecidesForOtherPartitions(t *testing.T) {
 		snapshot log.Offset
 		want     verdict.Outcome
 	}{
-		"committed":           {log: []batch.Batch{records(epoch), commit()}, want: verdict.Commit},
-		"still open":          {log: []batch.Batch{records(epoch)}},
-		"aborted":             {log: []batch.Batch{records(epoch), marker(epoch+1, false, point)}},
-		"the one before":      {log: []batch.Batch{records(epoch - 1), marker(epoch, true, point)}},
-		"version 1":           {log: []batch.Batch{records(epoch), marker(epoch, true, point)}},
-		"version 1, the next": {log: []batch.Batch{records(epoch), marker(epoch, false, point), commit()}},
-		"behind a gap":        {log: []batch.Batch{records(epoch), batch.Gap(1, 1), commit()}},
-		"in the snapshot":     {log: []batch.Batch{records(epoch), commit()}, snapshot: 1},
-		"at the window's end": {log: []batch.Batch{records(epoch), marker(epoch+1, true, oldest)}, want: verdict.Commit},
-		"before the window":   {log: []batch.Batch{records(epoch), marker(epoch+1, true, oldest-1)}},
+		"committed":       {log: []batch.Batch{records(epoch), commit()}, want: verdict.Commit},
+		"still open":      {log: []batch.Batch{records(epoch)}},
+		"aborted":         {log: []batch.Batch{records(epoch), marker(epoch+1, false, point)}},
+		"the one before":  {log: []batch.Batch{records(epoch - 1), marker(epoch, true, point)}},
+		"version 1":       {log: []batch.Batch{records(epoch), marker(epoch, true, point)}},
+		"version 1, next": {log: []batch.Batch{records(epoch), marker(epoch, false, point), commit()}},
+		"behind a gap":    {log: []batch.Batch{records(epoch), batch.Gap(1, 1), commit()}},
+		"in the snapshot": {log: []batch.Batch{records(epoch), commit()}, snapshot: 1},
+		"oldest":          {log: []batch.Batch{records(epoch), marker(epoch+1, true, oldest)}, want: verdict.Commit},
+		"too old":         {log: []batch.Batch{records(epoch), marker(epoch+1, true, oldest-1)}},
 	} {
 		for i, b := range c.log {
 			b.Stamp(log.Offset(i), 1)
 		}
 		found := newCommits(point)
-		if err := found.finder(&backup.Group{Snapshot: &backup.Snapshot{Next: c.snapshot}}).Append(c.log); err != nil {
+		finder := found.finder(&backup.Group{Snapshot: &backup.Snapshot{Next: c.snapshot}})
+		if err := finder.Append(c.log); err != nil {
 			t.Fatal(err)
 		}
 		judge := found.before(func(int64, int16) verdict.Outcome { return verdict.Abort })
