@@ -29,6 +29,8 @@ type inbound struct {
 	parts  partCollector
 
 	handlers sync.WaitGroup
+	calls    chan frame   // to the handlers that wait in nextCall; unbuffered
+	idle     atomic.Int32 // their number
 }
 
 const (
@@ -54,7 +56,7 @@ const (
 
 func newInbound(h *Host, nc net.Conn) *inbound {
 	return &inbound{
-		host: h, nc: nc, caller: greeting{hello: hello{from: NoNode}},
+		host: h, nc: nc, caller: greeting{hello: hello{from: NoNode}}, calls: make(chan frame),
 		memory: semaphore.NewWeighted(inboundMemory), out: outbox{nc: nc, pool: &h.pool}, parts: partCollector{limits: h.large},
 	}
 }
@@ -125,7 +127,7 @@ func (in *inbound) dispatch(ctx context.Context, f frame) {
 	case frameRoster:
 		in.handlers.Go(func() { in.roster(f) })
 	case frameCall:
-		in.handlers.Go(func() { in.call(ctx, f) })
+		in.startCall(ctx, f)
 	default:
 		in.respond(f, nil, fmt.Errorf("%w: type %#x", errFrame, f.typ))
 	}
@@ -320,14 +322,4 @@ func (in *inbound) snapshot(ctx context.Context, f frame) {
 	default:
 		in.respond(f, nil, fmt.Errorf("snapshot answered with %T", resp))
 	}
-}
-
-func (in *inbound) call(ctx context.Context, f frame) {
-	if len(f.body) == 0 {
-		in.respond(f, nil, frameErr(wire.ErrTruncated))
-		return
-	}
-	service, payload := f.body[0], f.body[1:]
-	answer, err := in.host.answer(ctx, in.caller.from, service, payload)
-	in.respond(f, answer, err)
 }
