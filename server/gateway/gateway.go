@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/bytepool"
 	"balsa/internal/extension"
 	"balsa/internal/timers"
 	"balsa/raft"
@@ -56,7 +57,8 @@ type Local interface {
 type Gateway struct {
 	config  Config
 	apis    map[kmsg.Key]facts.API
-	leaders localLeaders // nil: config.Local lacks the method
+	leaders localLeaders     // nil: config.Local lacks the method
+	bodies  bytepool.Growing // of the requests to other brokers
 }
 
 type localLeaders = extension.LocalLeaders[access.Caller]

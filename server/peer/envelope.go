@@ -58,14 +58,22 @@ func (p *Peers) CallEncoded(ctx context.Context, to raft.NodeID, service uint8, 
 	if p.state == nil {
 		return p.transport.Call(ctx, to, service, payload)
 	}
+	return p.call(ctx, to, service, (*encoded)(&payload))
+}
+
+// call is CallEncoded for a request that is not encoded yet.
+func (p *Peers) call(ctx context.Context, to raft.NodeID, service uint8, request Message) ([]byte, error) {
+	if p.state == nil {
+		return p.transport.Call(ctx, to, service, Encode(request))
+	}
 	before := p.link(to)
 	if !before.earlier {
-		message, err := p.callEnveloped(ctx, to, service, payload)
+		message, err := p.callEnveloped(ctx, to, service, request)
 		if !lacksService(err) {
 			return message, err
 		}
 	}
-	message, err := p.transport.Call(ctx, to, service, payload)
+	message, err := p.transport.Call(ctx, to, service, Encode(request))
 	if err != nil {
 		return nil, err
 	}
@@ -75,9 +83,12 @@ func (p *Peers) CallEncoded(ctx context.Context, to raft.NodeID, service uint8, 
 	return message, p.accept(service, to, basis{process: before.process})
 }
 
-func (p *Peers) callEnveloped(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
-	call := envelope{basis: p.state.basis(p.Node()), message: payload}
-	b, err := p.transport.Call(ctx, to, enveloped+service, Encode(&call))
+func (p *Peers) callEnveloped(ctx context.Context, to raft.NodeID, service uint8, request Message) ([]byte, error) {
+	buffer := p.buffers.Get()
+	defer p.buffers.Put(buffer)
+	// The message is the envelope's last field, so the request is written in place, and not copied.
+	*buffer = appendMessage(appendMessage(*buffer, &envelope{basis: p.state.basis(p.Node())}), request)
+	b, err := p.transport.Call(ctx, to, enveloped+service, *buffer)
 	if err != nil {
 		return nil, err
 	}

@@ -29,8 +29,10 @@ type Fields wire.Fields
 func (f *Fields) wire() *wire.Fields { return (*wire.Fields)(f) }
 
 // Encode returns the bytes of a message.
-func Encode(m Message) []byte {
-	var e wire.Encoder
+func Encode(m Message) []byte { return appendMessage(nil, m) }
+
+func appendMessage(b []byte, m Message) []byte {
+	e := wire.Encoder{B: b}
 	m.Fields((*Fields)(e.Fields()))
 	return e.B
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/bytepool"
 	"balsa/internal/invariant"
 	"balsa/raft"
 )
@@ -44,7 +45,8 @@ type Peers struct {
 	linksMu sync.Mutex // guards links
 	links   map[raft.NodeID]link
 
-	calls [len(services)]counters
+	calls   [len(services)]counters
+	buffers bytepool.Growing // for requests in envelopes
 
 	mu       sync.RWMutex
 	handlers map[uint8]any // func(context.Context, raft.NodeID, Q) (A, error), by service
@@ -80,7 +82,7 @@ func New(t Transport, logger *slog.Logger) *Peers {
 }
 
 // NewWithState returns the Peers of a broker. Its calls and answers carry their basis, and it
-// refuses the stale ones.
+// refuses the stale ones. t must not use a payload after its Call has returned.
 func NewWithState(t Transport, state State, logger *slog.Logger) *Peers {
 	p := New(t, logger)
 	p.state, p.links = &state, map[raft.NodeID]link{}
@@ -173,7 +175,7 @@ func Call[Q, A any, PQ message[Q], PA message[A]](
 		invariant.Check(ok, "service %s is not registered", Name(uint8(s)))
 		return answer(ctx, to, request)
 	}
-	return send[A, PA](ctx, p, to, uint8(s), Encode(PQ(&request)))
+	return send[A, PA](ctx, p, to, uint8(s), PQ(&request))
 }
 
 // CallEach sends a request to several other brokers at once, and passes each outcome to done. It
@@ -183,7 +185,7 @@ func CallEach[Q, A any, PQ message[Q], PA message[A]](
 ) {
 	ctx, cancel := context.WithTimeout(ctx, services[s].timeout)
 	defer cancel()
-	payload := Encode(PQ(&request))
+	payload := encoded(Encode(PQ(&request)))
 	var mu sync.Mutex // held during done
 	var wg sync.WaitGroup
 	for _, node := range to {
@@ -191,7 +193,7 @@ func CallEach[Q, A any, PQ message[Q], PA message[A]](
 			continue
 		}
 		wg.Go(func() {
-			answer, err := send[A, PA](ctx, p, node, uint8(s), payload)
+			answer, err := send[A, PA](ctx, p, node, uint8(s), &payload)
 			mu.Lock()
 			defer mu.Unlock()
 			done(node, answer, err)
@@ -200,9 +202,11 @@ func CallEach[Q, A any, PQ message[Q], PA message[A]](
 	wg.Wait()
 }
 
-func send[A any, PA message[A]](ctx context.Context, p *Peers, to raft.NodeID, service uint8, payload []byte) (answer A, err error) {
+func send[A any, PA message[A]](
+	ctx context.Context, p *Peers, to raft.NodeID, service uint8, request Message,
+) (answer A, err error) {
 	count, began := &p.calls[service], time.Now()
-	b, err := p.CallEncoded(ctx, to, service, payload)
+	b, err := p.call(ctx, to, service, request)
 	count.calls.Add(1)
 	count.nanoseconds.Add(int64(time.Since(began)))
 	if err == nil {

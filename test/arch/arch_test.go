@@ -106,7 +106,7 @@ var narrow = map[string][]string{
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/gateway": {
 		"raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts",
-		"server/peer", "internal/extension", "internal/stack", "internal/timers", "internal/wire",
+		"server/peer", "internal/bytepool", "internal/extension", "internal/stack", "internal/timers", "internal/wire",
 	},
 }
 
