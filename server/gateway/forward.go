@@ -78,10 +78,9 @@ func (g *Gateway) ask(ctx context.Context, caller access.Caller, node raft.NodeI
 	if node == g.config.Node {
 		return g.config.Local.Do(ctx, caller, req)
 	}
-	body := g.bodies.Get()
+	body := g.bodies.Fill(req.AppendTo)
 	defer g.bodies.Put(body)
-	*body = req.AppendTo(*body)
-	r := request{caller: caller, key: req.Key(), version: req.GetVersion(), body: *body}
+	r := request{caller: caller, key: req.Key(), version: req.GetVersion(), body: body}
 	end, limited := ctx.Deadline()
 	if fetch, ok := req.(*kmsg.ShareFetchRequest); ok {
 		var done context.CancelFunc

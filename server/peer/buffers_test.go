@@ -2,6 +2,8 @@ package peer_test
 
 import (
 	"context"
+	"errors"
+	"log/slog"
 	"math"
 	"runtime"
 	"testing"
@@ -36,5 +38,31 @@ func TestACallAllocatesNoCopyOfItsRequest(t *testing.T) {
 	}
 	if least >= size/2 {
 		t.Errorf("a call with %d bytes allocates %d", size, least)
+	}
+}
+
+// A long poll is a small request that waits for seconds, and there may be thousands.
+func TestASmallCallHoldsNoLargeBuffer(t *testing.T) {
+	const service, size = peer.Service[blob, peer.Empty](peer.Push), 1 << 20
+	var held int
+	transport := peer.CallFunc(func(_ context.Context, _ raft.NodeID, _ uint8, payload []byte) ([]byte, error) {
+		held = cap(payload)
+		return nil, raft.ErrUnreachable
+	})
+	caller := peer.NewWithState(transport, peer.State{
+		Process:    func(raft.NodeID) uint64 { return 0 },
+		Leadership: func() raft.Leadership { return raft.Leadership{} },
+		Version:    func() uint64 { return 0 },
+	}, slog.New(slog.DiscardHandler))
+	for range 5 { // a pool may lose its buffer at any time
+		for _, n := range []int{size, 1} {
+			_, err := peer.Call(t.Context(), caller, 2, service, make(blob, n))
+			if !errors.Is(err, raft.ErrUnreachable) {
+				t.Fatal(err)
+			}
+		}
+		if held >= size {
+			t.Fatalf("a call with one byte holds %d", held)
+		}
 	}
 }

@@ -84,11 +84,11 @@ func (p *Peers) call(ctx context.Context, to raft.NodeID, service uint8, request
 }
 
 func (p *Peers) callEnveloped(ctx context.Context, to raft.NodeID, service uint8, request Message) ([]byte, error) {
-	buffer := p.buffers.Get()
-	defer p.buffers.Put(buffer)
-	// The message is the envelope's last field, so the request is written in place, and not copied.
-	*buffer = appendMessage(appendMessage(*buffer, &envelope{basis: p.state.basis(p.Node())}), request)
-	b, err := p.transport.Call(ctx, to, enveloped+service, *buffer)
+	call := p.buffers.Fill(func(b []byte) []byte { // the message is the envelope's last field
+		return appendMessage(appendMessage(b, &envelope{basis: p.state.basis(p.Node())}), request)
+	})
+	defer p.buffers.Put(call)
+	b, err := p.transport.Call(ctx, to, enveloped+service, call)
 	if err != nil {
 		return nil, err
 	}
