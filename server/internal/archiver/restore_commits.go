@@ -29,8 +29,8 @@ type transaction struct {
 type commits struct {
 	since int64 // older markers are left out, in ms since 1970
 
-	mu   sync.Mutex // guards seen
-	seen map[transaction]bool
+	mu   sync.Mutex           // guards seen
+	seen map[transaction]bool // false: an aborted transaction has the same epoch
 }
 
 func newCommits(point int64) *commits {
@@ -89,7 +89,8 @@ func (f *commitFinder) Append(batches []batch.Batch) error {
 }
 
 // end notes a commit if its marker has raised the epoch. Before version 2 the epoch stays, so the
-// marker does not tell which of the producer's transactions it ends.
+// marker does not tell which of the producer's transactions it ends. A producer may change to
+// version 2 within an epoch. So after an abort that has kept the epoch, the coordinator decides.
 func (f *commitFinder) end(h *batch.Header, b batch.Batch) error {
 	marker, ok, err := batch.ParseEndTransaction(b)
 	if !ok {
@@ -97,10 +98,16 @@ func (f *commitFinder) end(h *batch.Header, b batch.Batch) error {
 	}
 	epoch, open := f.open[h.ProducerID]
 	delete(f.open, h.ProducerID)
-	if open && marker.Commit && marker.ProducerEpoch == epoch+1 && h.MaxTimestamp >= f.since {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.seen[transaction{h.ProducerID, epoch}] = true
+	if !open || h.MaxTimestamp < f.since {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	t := transaction{h.ProducerID, epoch}
+	if !marker.Commit && marker.ProducerEpoch == epoch {
+		f.seen[t] = false
+	} else if _, known := f.seen[t]; !known && marker.Commit && marker.ProducerEpoch == epoch+1 {
+		f.seen[t] = true
 	}
 	return nil
 }

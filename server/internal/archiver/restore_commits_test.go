@@ -38,6 +38,9 @@ func TestACommitMarkerDecidesForOtherPartitions(t *testing.T) {
 		"in the snapshot": {log: []batch.Batch{records(epoch), commit()}, snapshot: 1},
 		"oldest":          {log: []batch.Batch{records(epoch), marker(epoch+1, true, oldest)}, want: verdict.Commit},
 		"too old":         {log: []batch.Batch{records(epoch), marker(epoch+1, true, oldest-1)}},
+		"version 1, then 2": {
+			log: []batch.Batch{records(epoch), marker(epoch, false, point), records(epoch), commit()},
+		},
 	} {
 		for i, b := range c.log {
 			b.Stamp(log.Offset(i), 1)
