@@ -105,3 +105,20 @@ func TestLeaderOfTheLastReleaseGetsOnlyCredit(t *testing.T) {
 		}
 	})
 }
+
+// Consumer priorities and the queue's length depend on the credit that the leader knows.
+func TestAcksBringAllCreditBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		high, low := w.consume(2, 5, Profile{Priority: 1}), w.consume(3, 5, Profile{})
+		w.produce(2)
+		time.Sleep(moment)
+		high.want("0/1", "1/1")
+		high.accept()
+		time.Sleep(moment / 10)
+		w.produce(5)
+		time.Sleep(moment)
+		high.want("2/1", "3/1", "4/1", "5/1", "6/1")
+		low.want()
+	})
+}
