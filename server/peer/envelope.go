@@ -55,9 +55,6 @@ func (p *Peers) register(service uint8, serve func(call basis) raft.Service) {
 // CallEncoded is raft.Host.Call with a basis, for packages that have their own Peers. The error
 // wraps ErrNotKnown if the call or the answer is stale.
 func (p *Peers) CallEncoded(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
-	if p.state == nil {
-		return p.transport.Call(ctx, to, service, payload)
-	}
 	return p.call(ctx, to, service, (*encoded)(&payload))
 }
 
