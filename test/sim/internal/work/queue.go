@@ -80,7 +80,7 @@ func (c *Client) queues() *queue.Queues { return queue.New(tap{c.Kafka(), c}) }
 func (q *queueWork) Create(c *Client) error {
 	spec := q.spec()
 	if spec.IfNotExists = q.Has(plan.Inherited); spec.IfNotExists {
-		spec.DeadLetters = q.Topic + queue.DeadLetterSuffix // an existing queue gets only what is named
+		spec.DeadLetters = q.Topic + queue.DeadLetterSuffix // an existing queue gets only the named options
 	}
 	_, err := c.queues().Create(c.Ctx, spec)
 	if err == nil && q.Has(plan.Inherited) {
@@ -226,7 +226,7 @@ func (q *queueWork) sendAll(c *Client, queues *queue.Queues, messages []history.
 
 func (q *queueWork) Operate(c *Client, step plan.Step) bool {
 	switch {
-	case step.Kind == plan.Purge && q.purges.Add(1) == 1: // a purge hides what was lost before it
+	case step.Kind == plan.Purge && q.purges.Add(1) == 1: // a purge hides earlier losses
 		call := c.begin(history.Event{Op: history.Purge, Topic: q.Topic, Offset: -1})
 		_, err := c.queues().Purge(c.Ctx, q.Topic)
 		return call.end(err) == nil
