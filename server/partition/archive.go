@@ -125,19 +125,55 @@ func (m *Manager) Leaders() []replica.Leader {
 	defer m.mu.RUnlock()
 	var led []replica.Leader
 	for _, r := range m.replicas {
-		l := r.group.Leadership()
-		if l.Leader != m.Node || !l.Ready {
-			continue
+		if leader, leads := m.asLeader(r); leads {
+			led = append(led, leader)
 		}
-		leader := replica.Leader{ID: r.id, Epoch: l.Epoch, Group: r.group, Log: r.plog}
-		if r.partition != nil {
-			leader.Name, leader.View = r.partition.name(), r.partition.archiveView
-		} else {
-			leader.Name = fmt.Sprintf("%s-%d", cluster.OffsetsTopic, r.shard)
-		}
-		led = append(led, leader)
 	}
 	return led
+}
+
+// Led is Leaders for those that follow the changes.
+func (m *Manager) Led() replica.Source {
+	return replica.Source{
+		Feed: &m.feed, All: m.Leaders,
+		One: func(id raft.GroupID) (replica.Leader, bool) { return m.asLeader(m.lookup(id)) },
+	}
+}
+
+// asLeader returns a replica if it is a ready leader. r may be nil.
+func (m *Manager) asLeader(r *localReplica) (_ replica.Leader, leads bool) {
+	if r == nil {
+		return replica.Leader{}, false
+	}
+	l := r.group.Leadership()
+	if l.Leader != m.Node || !l.Ready {
+		return replica.Leader{}, false
+	}
+	leader := replica.Leader{ID: r.id, Epoch: l.Epoch, Group: r.group, Log: r.plog, Bell: r.bell}
+	if r.partition != nil {
+		leader.Name, leader.View = r.partition.name(), r.partition.archiveView
+	} else {
+		leader.Name = fmt.Sprintf("%s-%d", cluster.OffsetsTopic, r.shard)
+	}
+	return leader, true
+}
+
+// rollAged is log.Log.RollAged, and tells the archive of a sealed segment.
+func (p *Partition) rollAged(age time.Duration) error {
+	defer p.announceSealed(p.plog.SealedOffset())
+	return p.plog.RollAged(age)
+}
+
+// tick is log.Log.Tick, and tells the archive of a sealed segment.
+func (p *Partition) tick(now time.Time) error {
+	defer p.announceSealed(p.plog.SealedOffset())
+	return p.plog.Tick(now)
+}
+
+func (p *Partition) announceSealed(before log.Offset) {
+	if p.plog.SealedOffset() != before {
+		p.bell.Ring()
+	}
 }
 
 // outgrownByArchive says whether a queue has reclaimed most of what its archived segments hold. The
@@ -154,7 +190,8 @@ func (p *Partition) archiveView() replica.View {
 	}
 	return replica.View{
 		Catalog: p.archived(), LogStart: p.logStartOffset(), Stable: p.lastStableOffset(),
-		Dropped: p.compactionState().ripe, // no decision drops more
+		Dropped:   p.compactionState().ripe, // no decision drops more
+		Unsettled: c.DeleteArchived && !current,
 		Policy: replica.Policy{
 			Tiered: c.Tiered, CopyDisabled: c.CopyDisabled, DeleteArchived: current && c.DeleteArchived,
 			Compacted: c.CleanupCompact || p.outgrownByArchive(),

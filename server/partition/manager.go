@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/archive/cache"
+	"balsa/internal/archive/replica"
 	"balsa/internal/rules/bounds"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
@@ -101,6 +102,7 @@ type Manager struct {
 	reads   *log.Memory    // for reads of compacted logs
 	filters delivery.Turns // for the costly filters of share groups
 	ledgers ledgers
+	feed    replica.Feed
 	image   atomic.Pointer[cluster.Image]
 
 	syncing sync.Mutex // held while replicas are opened or removed; guards the next three fields

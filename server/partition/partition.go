@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/archive/cache"
 	"balsa/internal/archive/catalog"
+	"balsa/internal/archive/replica"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/log"
@@ -51,6 +52,7 @@ type Partition struct {
 	changes  *atomic.Uint64                  // see Changes
 	catalog  atomic.Pointer[catalog.Catalog] // the archived segments; see archived
 	cache    *cache.Cache                    // reads them; nil: this node has no archive
+	bell     *replica.Bell                   // tells the archive of changes
 	eviction eviction
 	waiters  waiters
 	fetched  flow.Use         // by a consumer
@@ -206,4 +208,7 @@ func (p *Partition) SetConfig(c cluster.TopicConfig) {
 		p.recompress.Store(recompressor(c))
 	}
 	p.plog.SetConfig(logConfig(c, p.queueSegment))
+	if old == nil || *old != c {
+		p.bell.Ring()
+	}
 }

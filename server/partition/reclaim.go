@@ -141,6 +141,7 @@ func (c *cleaner) reclaim(ctx context.Context, r *localReplica) {
 		done, err := r.plog.Reclaim(ctx, args)
 		if c.count(&done); done.SegmentsWritten > 0 {
 			c.compactions.Add(1)
+			r.bell.Ring()
 			c.m.Logger.Debug("finished messages freed", "topic", r.partition.Topic, "partition", r.id.Partition,
 				"bytes before", done.BytesBefore, "bytes after", done.BytesAfter, "segments", done.SegmentsRead,
 				"took", c.m.Now().Sub(began).Round(time.Millisecond))

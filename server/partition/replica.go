@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/archive/replica"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -24,6 +25,7 @@ type localReplica struct {
 	group     *raft.Group
 	partition *Partition // nil for a coordinator shard
 	shard     int32
+	bell      *replica.Bell
 	seeded    bool // its log has just come from a backup
 
 	scrub scrubState // only Manager.scrub uses it
@@ -47,7 +49,7 @@ const LogsDir = "logs"
 
 // open opens the log and starts the Raft group of one replica.
 func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error) {
-	r := &localReplica{id: id, dir: path.Join(m.logsDir, id.String()), shard: id.Partition}
+	r := &localReplica{id: id, dir: path.Join(m.logsDir, id.String()), shard: id.Partition, bell: m.feed.NewBell(id)}
 	config := shardConfig
 	var topic cluster.TopicConfig
 	if t.ID != cluster.CoordinatorTopic {
@@ -108,7 +110,7 @@ func (m *Manager) start(
 		r.partition = m.newPartition(r, t, config)
 		c.Machine, c.Appended = r.partition.machine, r.partition.appended
 	}
-	c.Machine = &observed{c.Machine, r.id, m.leadershipChanged}
+	c.Machine = &observed{c.Machine, r.id, m.leadershipChanged, r.bell}
 	g, err := m.Host.Open(c)
 	if err != nil {
 		return err
@@ -135,7 +137,7 @@ func (m *Manager) newPartition(r *localReplica, t *cluster.Topic, config cluster
 		plog: r.plog, verifying: map[int64]*Verification{}, slots: m.slots, accounts: m.openAccounts(t.Name),
 		decisionApplied: m.cleaner.decisionApplied, reclaimDue: m.cleaner.reclaimDue,
 		logger: m.Logger, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
-		warnings: &m.warnings, image: func() *cluster.Image { return m.imageFor(r.id.Topic) },
+		bell: r.bell, warnings: &m.warnings, image: func() *cluster.Image { return m.imageFor(r.id.Topic) },
 	}
 	p.life, p.end = context.WithCancel(context.Background())
 	p.SetConfig(config)
@@ -173,6 +175,14 @@ type observed struct {
 	raft.StateMachine
 	id           raft.GroupID
 	onLeadership func(raft.GroupID, raft.Leadership)
+	bell         *replica.Bell
+}
+
+// Apply rings before the entries take effect, so that the backup keeps them, and again afterwards.
+func (o *observed) Apply(entries []raft.Entry) {
+	o.bell.Ring()
+	o.StateMachine.Apply(entries)
+	o.bell.Ring()
 }
 
 // Reindex implements raft.Reindexer, which the wrapped machine may not.
@@ -194,6 +204,7 @@ func (o *observed) Compacted() bool {
 func (o *observed) LeadershipChanged(l raft.Leadership) {
 	o.onLeadership(o.id, l)
 	o.StateMachine.LeadershipChanged(l)
+	o.bell.Moved()
 }
 
 func (m *Manager) leadershipChanged(id raft.GroupID, l raft.Leadership) {
@@ -205,6 +216,7 @@ func (m *Manager) leadershipChanged(id raft.GroupID, l raft.Leadership) {
 
 // close stops the replica and closes its log.
 func (r *localReplica) close(shards Shards) error {
+	r.bell.Moved()
 	if r.partition == nil {
 		shards.Detach(r.shard)
 	} else {

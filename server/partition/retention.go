@@ -66,7 +66,7 @@ func (p *Partition) sweep(now time.Time, idleSweeps int64) error {
 	p.expireIDs()
 	p.delivery.Tick()
 	p.tendReclaim()
-	if err := p.plog.Tick(now); err != nil {
+	if err := p.tick(now); err != nil {
 		return err
 	}
 	if err := p.deleteDrained(); err != nil {
@@ -79,7 +79,7 @@ func (p *Partition) sweep(now time.Time, idleSweeps int64) error {
 	p.countProducers()
 	if c := p.config.Load(); c.Tiered && c.LocalRetentionMs >= 0 {
 		// After the whole time, and not after a part as in retain: each segment becomes an object.
-		return p.plog.RollAged(milliseconds(c.LocalRetentionMs))
+		return p.rollAged(milliseconds(c.LocalRetentionMs))
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (p *Partition) retain(now time.Time) error {
 	}
 	age := milliseconds(c.RetentionMs)
 	p.proposeRetention(age, c.RetentionBytes, now) // first, because the roll fails on a full disk
-	return p.plog.RollAged(age / retentionParts)
+	return p.rollAged(age / retentionParts)
 }
 
 // retainSize applies retention.bytes to a stream queue that has grown since the last sweep. RabbitMQ's

@@ -58,6 +58,7 @@ func (m *Manager) scrub(ctx context.Context) {
 			if err != nil && !r.scrub.doubted {
 				wait = confirmAfter
 				_ = r.plog.RollAged(time.Nanosecond) // only a sealed segment can be deleted
+				r.bell.Ring()
 			} else {
 				m.setDamage(ctx, r, err)
 			}

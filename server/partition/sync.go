@@ -127,6 +127,7 @@ func (m *Manager) openOne(image *cluster.Image, id raft.GroupID) {
 	} else {
 		delete(m.aside, id)
 		m.replicas[id] = r
+		r.bell.Moved()
 		m.suspects.add(id)
 	}
 	m.mu.Unlock()

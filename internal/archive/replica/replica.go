@@ -20,6 +20,7 @@ type Leader struct {
 	Epoch log.Epoch
 	Group *raft.Group
 	Log   *log.Log
+	Bell  *Bell
 	// View returns the present state of a partition. It is nil for a coordinator shard.
 	View func() View
 }
@@ -33,6 +34,8 @@ type View struct {
 	Stable log.Offset
 	// Dropped is the offset below which compaction may have removed tombstones.
 	Dropped log.Offset
+	// Unsettled says that the Policy may change without a ring of the Bell.
+	Unsettled bool
 	Policy
 }
 
