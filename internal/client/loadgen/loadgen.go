@@ -5,6 +5,7 @@ package loadgen
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +29,9 @@ type Load struct {
 	// DrainTimeout is how long acknowledgements may take after Duration. Then the clients are
 	// closed, and the meter counts their records as open. 0: no limit.
 	DrainTimeout time.Duration
+	// Silence is how long records may be open while none is acknowledged. Then the load ends in the
+	// same way. 0: no limit.
+	Silence time.Duration
 }
 
 // interruptTimeout is like Load.DrainTimeout, but it begins when the context ends.
@@ -41,7 +45,10 @@ func Produce(ctx context.Context, clients []*kgo.Client, load Load, m *Meter) er
 
 // generate is [Produce] with a function that may change each record before it is sent.
 func generate(ctx context.Context, clients []*kgo.Client, load Load, m *Meter, prepare func(r *kgo.Record, due time.Time)) error {
+	ctx, stopWriting := context.WithCancel(ctx)
+	defer stopWriting()
 	giveUp := func() {
+		stopWriting()
 		for _, client := range clients {
 			client.Close() // the only way to fail a record that a broker may have stored
 		}
@@ -56,6 +63,9 @@ func generate(ctx context.Context, clients []*kgo.Client, load Load, m *Meter, p
 			giveUp()
 		}
 	})()
+	if load.Silence > 0 {
+		go watchSilence(running, clients, m, load.Silence, giveUp)
+	}
 	var writers sync.WaitGroup
 	errs := make([]error, len(clients))
 	for i, client := range clients {
@@ -72,6 +82,21 @@ func generate(ctx context.Context, clients []*kgo.Client, load Load, m *Meter, p
 	}
 	writers.Wait()
 	return errors.Join(errs...)
+}
+
+// watchSilence calls giveUp if records are open for limit, and none is acknowledged. It ends with ctx.
+func watchSilence(ctx context.Context, clients []*kgo.Client, m *Meter, limit time.Duration, giveUp func()) {
+	const steps = 10
+	hasOpen := func(c *kgo.Client) bool { return c.BufferedProduceRecords() > 0 }
+	for silent, served := 0, int64(0); silent <= steps; silent++ {
+		if !timers.Sleep(ctx, limit/steps) {
+			return
+		}
+		if now := m.Counts().Records; now != served || !slices.ContainsFunc(clients, hasOpen) {
+			silent, served = -1, now
+		}
+	}
+	giveUp()
 }
 
 // write hands a load to one client.

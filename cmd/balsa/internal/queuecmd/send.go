@@ -108,9 +108,9 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	tally := recordcmd.NewTally()
 	tally.Stored = func(record *kgo.Record) { c.acknowledged(std, record) }
-	flush := producer.DeliverTo(context.WithoutCancel(ctx), q.Queues, tally)
-	sendErr := c.send(ctx, q.kafka, std, producer, headers, tally)
-	sendErr = errors.Join(sendErr, producer.AwaitAcknowledgements(ctx, q.kafka, std.Err, flush))
+	sender := producer.NewSender(ctx, std, q.kafka, q.Queues, tally)
+	sendErr := c.send(ctx, sender, std, producer, headers)
+	sender.Close()
 	return c.finish(ctx, std, producer, tally, sendErr)
 }
 
@@ -193,15 +193,15 @@ func (c *sendCmd) check(ctx context.Context, q *queueClient, needsQueue bool) er
 // send sends the messages in their order. For a dash, and if there are no messages, it sends the
 // lines of standard input.
 func (c *sendCmd) send(
-	ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd,
-	headers []kgo.RecordHeader, tally *recordcmd.Tally,
+	ctx context.Context, sender *recordcmd.Sender, std *cli.Streams, producer *recordcmd.ProduceCmd,
+	headers []kgo.RecordHeader,
 ) error {
 	if len(c.Messages) == 0 {
-		return c.sendInput(ctx, client, std, producer, headers, tally)
+		return c.sendInput(ctx, sender, std, headers)
 	}
 	for i, message := range c.Messages {
 		if message == "-" {
-			if err := c.sendInput(ctx, client, std, producer, headers, tally); err != nil {
+			if err := c.sendInput(ctx, sender, std, headers); err != nil {
 				return err
 			}
 			continue
@@ -211,19 +211,20 @@ func (c *sendCmd) send(
 			return err
 		}
 		record.Headers = headers
-		producer.Deliver(record)
+		if !sender.Send(record, recordcmd.Place{Input: fmt.Sprint("message ", i+1)}) {
+			break // the tally has the error
+		}
 	}
 	return nil
 }
 
 func (c *sendCmd) sendInput(
-	ctx context.Context, client *kgo.Client, std *cli.Streams, producer *recordcmd.ProduceCmd,
-	headers []kgo.RecordHeader, tally *recordcmd.Tally,
+	ctx context.Context, sender *recordcmd.Sender, std *cli.Streams, headers []kgo.RecordHeader,
 ) error {
 	if cli.IsTerminal(std.In) && !c.Quiet {
 		fmt.Fprintln(std.Err, "type one message per line; Ctrl-D ends")
 	}
-	if err := producer.Send(ctx, client, std.In, headers, tally); err != nil {
+	if err := sender.SendInput(ctx, "standard input", std.In, headers); err != nil {
 		return fmt.Errorf("read standard input: %w", err)
 	}
 	return nil

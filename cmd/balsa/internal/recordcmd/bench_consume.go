@@ -36,12 +36,13 @@ func (c *consumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer client.Close()
 	settings := map[string]any{"fetch_bytes": limit}
 	return c.measure(ctx, std, "consume", settings, 0, func(m *loadgen.Meter) error {
-		return c.drain(ctx, client, progress, m)
+		return c.drain(ctx, read.newOutage(client, progress), m)
 	})
 }
 
 // drain reads until the end.
-func (c *consumeCmd) drain(ctx context.Context, client *kgo.Client, progress *readProgress, m *loadgen.Meter) error {
+func (c *consumeCmd) drain(ctx context.Context, outage *outage, m *loadgen.Meter) error {
+	client, progress := outage.client, outage.progress
 	for !progress.done() && m.Counts().Records < c.Records && (c.Duration == 0 || time.Since(m.Begin) < c.Duration) {
 		pollCtx, cancel := context.WithTimeout(ctx, pollPause)
 		fetches := client.PollFetches(pollCtx)
@@ -53,6 +54,11 @@ func (c *consumeCmd) drain(ctx context.Context, client *kgo.Client, progress *re
 			if pollCtx.Err() == nil {
 				return fmt.Errorf("read %s/%d: %w", err.Topic, err.Partition, err.Err)
 			}
+		}
+		if fetches.NumRecords() > 0 {
+			outage.noteAnswer()
+		} else if err := outage.check(ctx); err != nil {
+			return err
 		}
 		if fetches.Empty() {
 			progress.skipGaps(ctx, client)

@@ -35,7 +35,10 @@ func (c *produceCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 func (o *options) load(l *loadFlags) loadgen.Load {
-	return loadgen.Load{Records: o.Records, Duration: o.Duration, Rate: l.Rate, Sizes: []int{int(l.Size)}}
+	return loadgen.Load{
+		Records: o.Records, Duration: o.Duration, Rate: l.Rate, Sizes: []int{int(l.Size)},
+		Silence: outageTimeouts * o.Timeout,
+	}
 }
 
 func (l *loadFlags) settings() map[string]any {

@@ -119,7 +119,7 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 	defer client.Close()
 	loop := consumeLoop{
 		client: client, out: out, print: print, progress: progress, group: c.Group != "",
-		left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout,
+		left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout, outage: c.newOutage(client, progress),
 	}
 	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, from: from, warn: c.Stalled, before: progress.positions()}
 	err = loop.run(ctx)
@@ -217,9 +217,12 @@ func leave(ctx context.Context, client *kgo.Client, timeout time.Duration) error
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	if err := client.CommitMarkedOffsets(ctx); err != nil {
-		return fmt.Errorf("commit offsets: %w", err)
+		return fmt.Errorf("the group may get the last records again: commit offsets: %w", err)
 	}
-	return client.LeaveGroupContext(ctx)
+	if err := client.LeaveGroupContext(ctx); err != nil {
+		return fmt.Errorf("all printed records are committed; leave the group: %w", err)
+	}
+	return nil
 }
 
 // endOffsets returns the end of each partition. It fails if one of them has no leader.

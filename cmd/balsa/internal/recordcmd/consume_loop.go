@@ -25,6 +25,7 @@ type consumeLoop struct {
 	print       Printer
 	progress    *readProgress
 	stalls      stalls
+	outage      *outage
 	group       bool
 	follow      bool
 	left        int64         // records still to print; negative: no limit
@@ -72,6 +73,11 @@ func (l *consumeLoop) run(ctx context.Context) error {
 			l.progress.follow(fetches)
 		}
 		l.stalls.polled(ctx, took)
+		if fetches.NumRecords() > 0 {
+			l.outage.noteAnswer()
+		} else if err := l.outage.check(ctx); err != nil && !l.follow {
+			return err
+		}
 		if l.follow || !fetches.Empty() || l.progress.skipGaps(ctx, l.client) {
 			active = time.Now()
 		} else if l.idleTimeout > 0 && time.Since(active) > l.idleTimeout {
@@ -86,9 +92,7 @@ func (l *consumeLoop) run(ctx context.Context) error {
 func (l *consumeLoop) poll(ctx context.Context, batch int) kgo.Fetches {
 	pause := pollPause
 	if l.follow {
-		if pause = stallTime; l.stalls.warn == nil {
-			return l.client.PollRecords(ctx, batch)
-		}
+		pause = stallTime
 	}
 	ctx, cancel := context.WithTimeout(ctx, pause)
 	defer cancel()

@@ -39,8 +39,6 @@ type ProduceCmd struct {
 	DeliveryLimit time.Duration `name:"delivery-timeout" default:"30s" help:"How long a record may be retried."`
 	Quiet         bool          `short:"q" help:"No summary and no progress."`
 
-	// Deliver takes the records of Send in place of the client, unless it is nil. It tells the tally.
-	Deliver func(*kgo.Record) `kong:"-"`
 	// TellsDuplicates says that the caller reports duplicates, and Finish does not.
 	TellsDuplicates bool `kong:"-"`
 
@@ -62,7 +60,8 @@ another number of partitions. After a change of the keys, use --by-key. For a ba
 With a schema registry, values are JSON and are written with the latest schema of TOPIC-value, keys with TOPIC-key.
 --value-subject and --key-subject name other subjects.
 
-The exit code is 0 only if every record was acknowledged.`
+The exit code is 0 only if every record was acknowledged. After a timeout or an interrupt, the command tells which lines
+are stored, which may be stored, and which were not sent.`
 }
 
 // Run sends every line and waits for the acknowledgements.
@@ -112,10 +111,9 @@ func (c *ProduceCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if cli.IsTerminal(std.In) && c.Files[0] == "-" && !c.Quiet {
 		fmt.Fprintln(std.Err, "type one record per line; Ctrl-D ends")
 	}
-	flush := c.chooseDelivery(ctx, std, client, tally)
-	readErr := c.sendFiles(ctx, client, std, total, headers, tally)
-	// An interrupt ends the reading. Records that were read are still delivered.
-	readErr = errors.Join(readErr, c.AwaitAcknowledgements(ctx, client, std.Err, flush))
+	sender := c.NewSender(ctx, std, client, c.queuesFor(ctx, std, client), tally)
+	readErr := c.sendFiles(ctx, sender, std, total, headers)
+	sender.Close()
 	return c.Finish(std, tally, readErr)
 }
 
@@ -147,7 +145,7 @@ func (c *ProduceCmd) Options() ([]kgo.Opt, error) {
 		kgo.RequiredAcks(acks[c.Acks]),
 		kgo.UnknownTopicRetries(10),
 	}
-	if c.Input != inputJSON {
+	if c.Input != inputJSON { // the client counts from a record's timestamp, which may then be old
 		options = append(options, kgo.RecordDeliveryTimeout(c.DeliveryLimit))
 	}
 	if !c.Idempotent || c.Acks != "all" {
@@ -173,15 +171,21 @@ func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error
 	if summary.loneCR {
 		cli.Warnf(std, "the whole input was one record: %s", loneCRHint)
 	}
+	if !c.JSON() {
+		summary.printResume(std.Err, c.Acks != "0" || tally.buffers)
+	}
 	if summary.Failed > 0 {
 		err := tally.firstError()
+		if errors.Is(err, context.Canceled) {
+			return err
+		}
 		hint, _ := cli.Explain(err)
 		if errors.Is(err, kerr.ClusterAuthorizationFailed) { // as in Kafka, a producer id needs `write` on some topic
 			err = &kafkaerr.Error{Err: err, Text: "this user may not write to " + c.Topic + ", nor to any other topic"}
 		}
 		if queueing.IsFull(err) {
 			hint = operator.FullRemedy
-		} else if errors.Is(err, kerr.PolicyViolation) && c.Deliver == nil { // franz-go drops the broker's message
+		} else if errors.Is(err, kerr.PolicyViolation) && !tally.buffers { // franz-go drops the broker's message
 			err = kafkaerr.Explained(err,
 				"a limit is reached: on a queue's length, replicas, deduplication ids or producer ids")
 			hint = "`balsa doctor` and the node's log name the limit and its remedy"

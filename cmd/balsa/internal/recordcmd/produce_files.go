@@ -55,19 +55,20 @@ func openInput(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser
 
 // sendFiles sends one file after the other. total is their size, or 0 if that is unknown.
 func (c *ProduceCmd) sendFiles(
-	ctx context.Context, client *kgo.Client, std *cli.Streams, total int64, headers []kgo.RecordHeader, tally *Tally,
+	ctx context.Context, sender *Sender, std *cli.Streams, total int64, headers []kgo.RecordHeader,
 ) error {
 	var read atomic.Int64
 	// The log of a pipeline that never ends gets no progress.
 	if !c.Quiet && !c.JSON() && (total > 0 || cli.IsTerminal(std.Err) && !std.Typed) {
-		defer cli.ShowProgress(ctx, std.Err, func() string { return tally.progress(read.Load(), total) })()
+		defer cli.ShowProgress(ctx, std.Err, func() string { return sender.tally.progress(read.Load(), total) })()
 	}
 	for _, name := range c.Files {
 		input, name, err := openInput(ctx, name, std.In)
 		if err != nil {
+			sender.tally.stopAt(Place{Input: name})
 			return err
 		}
-		err = c.Send(ctx, client, countingReader{input, &read}, headers, tally)
+		err = sender.SendInput(ctx, name, countingReader{input, &read}, headers)
 		_ = input.Close()
 		if err != nil {
 			return fmt.Errorf("read %s: %w", name, err)

@@ -3,10 +3,10 @@ package recordcmd
 import (
 	"cmp"
 	"context"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/semaphore"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/log/batch"
@@ -38,11 +38,9 @@ func (c *ProduceCmd) topicConfigs(ctx context.Context, client *kgo.Client) map[s
 	return configs.All
 }
 
-// chooseDelivery lets `balsa produce` send to a queue as `balsa queue send` does, unless a flag needs
-// Kafka's client. Call flush after the last record.
-func (c *ProduceCmd) chooseDelivery(
-	ctx context.Context, std *cli.Streams, client *kgo.Client, tally *Tally,
-) (flush func()) {
+// queuesFor lets `balsa produce` send to a queue as `balsa queue send` does. It returns nil for other
+// topics, and if a flag needs Kafka's client.
+func (c *ProduceCmd) queuesFor(ctx context.Context, std *cli.Streams, client *kgo.Client) *queue.Queues {
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	queues := queue.New(client)
@@ -51,63 +49,68 @@ func (c *ProduceCmd) chooseDelivery(
 	case !isQueue(limited, client, c.Topic):
 	case c.Partition < 0 && c.Input != inputJSON:
 		queues.Compression, _ = batch.ParseCodec(c.Compression) // the flag has only valid values
-		return c.DeliverTo(context.WithoutCancel(ctx), queues, tally)
+		return queues
 	case cmp.Or(c.topicConfigs(limited, client)[queue.ConfigDeduplication], "none") != "none":
 		cli.Warnf(std, "topic %s stores no duplicates within a partition, but with --partition or --input json "+
 			"this command cannot tell them, and counts them as produced", c.Topic)
 	}
-	return func() {}
+	return nil
 }
 
-// Limits of the records that wait in DeliverTo.
+// Limits of the records that wait in deliverTo.
 const (
 	maxWaitingRecords = 16 << 10
 	maxWaitingBytes   = 8 << 20
 )
 
-// DeliverTo sets c.Deliver, so that records go through Queues.Send. Kafka's client knows neither
-// the partitions that a queue wants, nor which records were duplicates or did not fit. Call flush after
-// the last record.
-func (c *ProduceCmd) DeliverTo(ctx context.Context, queues *queue.Queues, tally *Tally) (flush func()) {
-	waiting := make(chan *kgo.Record, maxWaitingRecords)
-	var unsent sync.WaitGroup
-	bytes := 0 // since the last wait
-	c.Deliver = func(record *kgo.Record) {
-		if bytes += len(record.Key) + len(record.Value); bytes > maxWaitingBytes {
-			unsent.Wait()
-			bytes = 0
-		}
-		unsent.Add(1)
-		waiting <- record
-	}
-	go func() { // ends with flush
-		var failed error // after it nothing is sent, so that a dead cluster costs only one timeout
-		for first := range waiting {
-			records := []*kgo.Record{first}
+// deliverTo returns a function that passes records to Queues.Send. Kafka's client knows neither the
+// partitions that a queue wants, nor which records were duplicates or did not fit.
+func (s *Sender) deliverTo(queues *queue.Queues) func(*pending) {
+	waiting, room := make(chan *pending, maxWaitingRecords), semaphore.NewWeighted(maxWaitingBytes)
+	size := func(p *pending) int64 { return int64(min(len(p.record.Key)+len(p.record.Value), maxWaitingBytes)) }
+	s.workers.Go(func() {
+		for {
+			var all []*pending
+			select {
+			case first := <-waiting:
+				all = append(all, first)
+			case <-s.alive.Done():
+				return
+			}
+			bytes := size(all[0])
 			for range len(waiting) {
-				records = append(records, <-waiting)
+				all = append(all, <-waiting)
+				bytes += size(all[len(all)-1])
 			}
-			if failed != nil {
-				for _, record := range records {
-					tally.Done(record, failed)
-				}
-			} else if err := sendAll(ctx, queues, c.Topic, records, tally); err != nil && queue.Temporary(err) {
-				failed = err
-			}
-			unsent.Add(-len(records))
+			s.sendAll(queues, all)
+			room.Release(bytes)
 		}
-	}()
-	return func() {
-		close(waiting)
-		unsent.Wait()
+	})
+	return func(p *pending) {
+		if room.Acquire(s.alive, size(p)) != nil {
+			return
+		}
+		select {
+		case waiting <- p:
+		case <-s.alive.Done():
+		}
 	}
 }
 
-// sendAll sends records and counts them. It returns the first error.
-func sendAll(ctx context.Context, queues *queue.Queues, name string, records []*kgo.Record, tally *Tally) error {
-	results := queues.Send(ctx, name, records...)
-	for _, result := range results {
-		tally.Done(result.Record, result.Err)
+// sendAll sends records and counts them. After a timeout it gives up the records that wait.
+func (s *Sender) sendAll(queues *queue.Queues, all []*pending) {
+	if !s.tally.markSent(all) {
+		return
 	}
-	return results.FirstErr()
+	records := make([]*kgo.Record, len(all))
+	for i, p := range all {
+		records[i] = p.record
+	}
+	results := queues.Send(s.alive, s.cmd.Topic, records...)
+	for i, result := range results {
+		s.tally.done(all[i], result.Err)
+	}
+	if s.tally.hasStopped() {
+		s.giveUp(results.FirstErr())
+	}
 }

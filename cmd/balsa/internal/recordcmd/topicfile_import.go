@@ -3,6 +3,7 @@ package recordcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
@@ -152,5 +153,8 @@ func (c *ImportCmd) produce(ctx context.Context, client *kgo.Client, records []*
 	defer cancel()
 	results, err := cli.Interruptible(ctx,
 		func() (kgo.ProduceResults, error) { return client.ProduceSync(ctx, records...), nil })
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("no acknowledgement came for %s: %w", human.Words(c.Timeout+copyTimeout), err)
+	}
 	return cmp.Or(err, results.FirstErr())
 }

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"context"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/cli"
+)
+
+// silence makes the cluster leave all further requests of some kinds unanswered. The channel is closed
+// at the first one.
+func (k *kafka) silence(keys ...kmsg.Key) <-chan struct{} {
+	asked := make(chan struct{})
+	first := sync.OnceFunc(func() { close(asked) })
+	for _, key := range keys {
+		k.cluster.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			k.cluster.KeepControl()
+			first()
+			return nil, nil, true
+		})
+	}
+	return asked
+}
+
+// endless is an input that never ends.
+type endless string
+
+func (e endless) Read(p []byte) (int, error) { return copy(p, e), nil }
+
+func TestProduceEndsWhenNothingAnswers(t *testing.T) {
+	t.Parallel()
+	open, _ := io.Pipe()
+	t.Cleanup(func() { _ = open.Close() })
+	for name, c := range map[string]struct {
+		input     io.Reader
+		flag      string
+		interrupt bool
+		want      string
+	}{
+		"full buffer":      {endless("x\n"), "--idempotent", false, "not sent: everything from line "},
+		"not idempotent":   {endless("x\n"), "--no-idempotent", false, "not sent: everything from line "},
+		"json":             {endless(`{"value":"x"}` + "\n"), "--input=json", false, "not sent: everything from line "},
+		"waits for a line": {io.MultiReader(strings.NewReader("x\n"), open), "-q", false, "not sent: everything from line 2 "},
+		"interrupted":      {endless("x\n"), "--delivery-timeout=1h", true, "not sent: everything from line "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			k := newKafka(t, kfake.SeedTopics(1, "t"))
+			asked := k.silence(kmsg.Produce)
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			want := cli.ExitFailed
+			if c.interrupt {
+				want = cli.ExitInterrupted
+				go func() { <-asked; interrupt() }()
+			}
+			var out lockedBuffer
+			args := []string{"produce", "t", "--brokers", k.brokers, "--delivery-timeout=1s", c.flag}
+			code := run(ctx, args, &cli.Streams{In: c.input, Out: &out, Err: &out})
+			outcome{t, name, out.String(), code}.exits(want, c.want, "from line 1 of standard input on may be stored")
+		})
+	}
+}
+
+func TestBenchEndsWhenNothingAnswers(t *testing.T) {
+	t.Parallel()
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k.silence(kmsg.Produce)
+	k.try("", "bench", "produce", "--topic", "t", "--timeout", "1s").exits(cli.ExitFailed, "no broker has acknowledged")
+}
+
+func TestReadersEndWhenNothingAnswers(t *testing.T) {
+	t.Parallel()
+	for _, args := range [][]string{{"consume", "t", "--exit"}, {"bench", "consume", "--topic", "t"}} {
+		t.Run(args[0], func(t *testing.T) {
+			t.Parallel()
+			k := newKafka(t, kfake.SeedTopics(1, "t"))
+			k.must("a\n", "produce", "t")
+			fetched := k.silence(kmsg.Fetch)
+			k.cluster.ControlKey(kmsg.ListOffsets.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+				k.cluster.KeepControl()
+				select {
+				case <-fetched:
+					return nil, nil, true
+				default:
+					return nil, nil, false
+				}
+			})
+			k.try("", append(args, "--timeout", "1s")...).fails("not read: t/0 from offset 0")
+		})
+	}
+}
