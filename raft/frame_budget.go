@@ -8,13 +8,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"balsa/internal/memory"
 )
 
 const (
-	// commonMemory bounds the requests of up to firstRead bytes that all connections are reading or
-	// have not answered yet. largeMemory bounds the larger ones, which so cannot hold up replication.
-	commonMemory = 512 << 20
-	largeMemory  = maxFrame
+	// largeMemory bounds the requests of more than firstRead bytes that all connections are reading or
+	// have not answered yet. Smaller ones have their own budget, so these cannot hold up replication.
+	largeMemory = maxFrame
 	// While another request waits for memory, a frame must arrive within pressedGrace, and one more
 	// second for each pressedRate bytes. Otherwise its connection ends.
 	pressedGrace = time.Second
@@ -25,7 +26,7 @@ const (
 type frameBudgets struct{ common, large *frameBudget }
 
 func newFrameBudgets() frameBudgets {
-	return frameBudgets{common: newFrameBudget(commonMemory), large: newFrameBudget(largeMemory)}
+	return frameBudgets{common: newFrameBudget(memory.PeerRequests.Bytes()), large: newFrameBudget(largeMemory)}
 }
 
 func (b frameBudgets) of(bytes int64) *frameBudget {

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"balsa/internal/memory"
 )
 
 // beginFrame sends the header of a request, and no more.
@@ -47,7 +49,7 @@ func TestLateFramesMakeRoom(t *testing.T) {
 		defer c.stop()
 		const size = 1 << 20
 		common := c.nodes[0].host.frames.common
-		complete, err := common.acquire(t.Context(), commonMemory-size, nil)
+		complete, err := common.acquire(t.Context(), memory.PeerRequests.Bytes()-size, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +69,7 @@ func TestLateFramesMakeRoom(t *testing.T) {
 		}
 		complete.release()
 		synctest.Wait()
-		if held, waiting := common.reservations(); held+waiting != 0 || common.free != commonMemory {
+		if held, waiting := common.reservations(); held+waiting != 0 || common.free != memory.PeerRequests.Bytes() {
 			t.Errorf("%d reservations and %d free bytes at the end", held+waiting, common.free)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"balsa/internal/memory"
 	"balsa/internal/netio"
 	"balsa/internal/timers"
 	"balsa/log"
@@ -43,7 +44,9 @@ type session struct {
 	window congestionWindow
 	// distance is the round trip of heartbeats. They touch no disk, so the shortest is that of the network.
 	distance shortestTrip
-	ahead    *semaphore.Weighted // see aheadBytes
+	// ahead bounds the appends that all groups together have sent ahead. Each counts as smallFrame at
+	// least. The limit is for each node, so that one that hangs costs the others nothing.
+	ahead *semaphore.Weighted
 
 	shared  atomic.Pointer[roster] // this node's roster at the last exchange
 	stamped atomic.Uint64          // the count of its stamp at that time
@@ -189,7 +192,7 @@ func (p *peer) await(ctx context.Context) (*session, error) {
 
 func (p *peer) connect(ctx context.Context, failed int) (*session, error) {
 	s := &session{host: p.host, done: make(chan struct{}), sharing: make(chan struct{}, 1)}
-	s.ahead = semaphore.NewWeighted(aheadBytes)
+	s.ahead = semaphore.NewWeighted(memory.AppendsAhead.Bytes())
 	s.shared.Store(p.host.roster.current.Load()) // each greeting sends this one, or a later one
 	for class := range s.conns {
 		c, answer, err := p.dial(ctx, uint8(class), failed)

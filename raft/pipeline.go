@@ -13,9 +13,6 @@ const (
 	leastGap = time.Millisecond
 	// pipelineDepth is the most appends that leave in one round trip.
 	pipelineDepth = 32
-	// aheadBytes bounds the appends that all groups together have sent ahead to one node. Each counts
-	// as smallFrame at least. The limit is for each node, so that one that hangs costs the others nothing.
-	aheadBytes = 64 << 20
 )
 
 // errSendAlone means that no pipeline has an answer to a request.

@@ -9,6 +9,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/memory"
 	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/log/vfs"
@@ -197,10 +198,10 @@ func TestBurstDoesNotFillANarrowLink(t *testing.T) {
 		for range 12 {
 			time.Sleep(perAppend)
 			budget := d.nodes[1].peer(2).current().ahead
-			if !budget.TryAcquire(aheadBytes - 3*requestBytes) {
+			if !budget.TryAcquire(memory.AppendsAhead.Bytes() - 3*requestBytes) {
 				t.Fatal("more than 3 MiB wait for the link")
 			}
-			budget.Release(aheadBytes - 3*requestBytes)
+			budget.Release(memory.AppendsAhead.Bytes() - 3*requestBytes)
 		}
 	})
 }
@@ -353,10 +354,10 @@ func TestNothingCommitsBehindALostAppend(t *testing.T) {
 
 func TestAppendsToASilentFollowerAreBounded(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ free, want int64 }{{aheadBytes, 7}, {3 * smallFrame, 3}} {
+	for _, tt := range []struct{ free, want int64 }{{memory.AppendsAhead.Bytes(), 7}, {3 * smallFrame, 3}} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newDistant(t, nil)
-			if !d.nodes[1].peer(3).current().ahead.TryAcquire(aheadBytes - tt.free) {
+			if !d.nodes[1].peer(3).current().ahead.TryAcquire(memory.AppendsAhead.Bytes() - tt.free) {
 				t.Fatal("an idle node has appends in flight")
 			}
 			d.holdAppends(func(to NodeID, _ appendHeader) bool { return to == 3 })

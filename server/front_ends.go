@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"balsa/internal/httpserver"
+	"balsa/internal/memory"
 	"balsa/server/config"
 	"balsa/server/delivery"
 	"balsa/server/gateway"
@@ -54,9 +55,6 @@ func (f *frontEnds) allListeners() []*clientListener {
 	return append(slices.Clip(f.listeners), f.amqpListener)
 }
 
-// shareMemory bounds the bytes of records that share fetches hold in memory on this node.
-const shareMemory = 256 << 20
-
 // openKafka creates the handlers of Kafka's requests, the listener and the gateway.
 func (s *Server) openKafka() error {
 	authentication, err := s.authentication()
@@ -66,7 +64,7 @@ func (s *Server) openKafka() error {
 	if err := s.openGuard(); err != nil {
 		return err
 	}
-	memory := delivery.NewMemory(shareMemory)
+	deliveries := delivery.NewMemory(memory.Deliveries.Bytes())
 	s.frontEnds.requests = handler.NewDispatcher(&handler.Broker{
 		Node:          s.node,
 		SASL:          authentication,
@@ -95,7 +93,7 @@ func (s *Server) openKafka() error {
 		SQSPort:       s.sqsPort,
 		FetchMaxBytes: int(s.config.FetchMaxBytes),
 		FetchSessions: s.config.FetchSessionCacheSize,
-		ShareMemory:   memory,
+		ShareMemory:   deliveries,
 		PushedTo:      s.pushedTo,
 		ShareSessions: s.config.MaxShareSessions,
 		RackAware:     s.config.ReplicaSelector == config.RackAwareReplicaSelector,
@@ -108,7 +106,7 @@ func (s *Server) openKafka() error {
 
 		MaxConnections: func() int { return s.connectionLimits().All },
 	})
-	s.openPush(memory)
+	s.openPush(deliveries)
 	s.frontEnds.gateway = gateway.New(gateway.Config{
 		Node:    s.node,
 		Local:   s.frontEnds.requests,
@@ -135,10 +133,6 @@ func (s *Server) listenerConfig() network.ListenerConfig {
 	c.IdleTimeout = s.config.ConnectionsMaxIdle
 	c.MaxInFlightRequests = s.config.MaxInFlight
 	c.MaxRequestBytes = int(s.config.MaxRequestBytes)
-	c.QueuedMaxBytes = resources.RequestMemory(s.config.QueuedMaxBytes, int64(s.config.MaxRequestBytes), resources.Memory())
-	if c.QueuedMaxBytes < s.config.QueuedMaxBytes {
-		s.logger.Info("queued-max-bytes is too much for this node's memory, using less",
-			"queued-max-bytes", s.config.QueuedMaxBytes, "used", c.QueuedMaxBytes)
-	}
+	c.QueuedMaxBytes = s.config.QueuedMaxBytes
 	return c
 }

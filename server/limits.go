@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/extension"
+	"balsa/internal/memory"
 	"balsa/internal/rules/bounds"
 	"balsa/server/cluster"
 	"balsa/server/network"
@@ -33,7 +34,7 @@ func (s *Server) logLevel() *slog.LevelVar {
 
 // newBounds returns the guard of the limits on what users store and hold.
 func (s *Server) newBounds() *bounds.Guard {
-	c := bounds.Config{Percent: s.config.LimitsPercent, Now: time.Now, Logger: s.logger}
+	c := bounds.Config{Percent: s.config.LimitsPercent, Memory: memory.Limit(), Now: time.Now, Logger: s.logger}
 	if s.config.Authorize {
 		c.UserOf = func(r bounds.Resource, name string) string {
 			return s.machine.Image().ACLs.UserOf(kmsg.ACLResourceType(r), name)

@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"time"
 
+	"balsa/internal/memory"
 	"balsa/server/admin"
 	"balsa/server/internal/amqpserver/management"
-	"balsa/server/internal/resources"
 )
 
 // openManagement creates RabbitMQ's management API, and opens its sockets if it has an address.
@@ -43,7 +43,7 @@ func (s *Server) openManagement() error {
 func (s *Server) managedNode(started time.Time) management.Node {
 	address, _ := netip.ParseAddrPort(s.AMQPAddr())
 	n := management.Node{UptimeMillis: time.Since(started).Milliseconds(), AMQPPort: int32(address.Port())}
-	n.Memory = resources.UsedMemory()
+	n.Memory = memory.Used()
 	if serving := s.checkServing(); serving.Status != admin.OK {
 		n.Fault = serving.Reason
 	}

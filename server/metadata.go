@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"balsa/internal/memory"
 	"balsa/server/cluster"
 	"balsa/server/controller"
 	"balsa/server/internal/membership"
-	"balsa/server/internal/resources"
 )
 
 // rebuildRemedy says how a node gets its metadata back.
@@ -54,7 +54,7 @@ func (s *Server) openMetadata() error {
 	}
 	random := randv2.New(randv2.NewPCG(seed.Uint64(), uint64(s.node)))
 	decider := cluster.NewDecider(&s.config, s.host.Alive, random)
-	decider.MaxReplicas = resources.MaxReplicas(resources.Memory()) // assumes that all nodes have as much memory as this one
+	decider.MaxReplicas = memory.MaxReplicas(memory.Limit()) // assumes that all nodes have as much memory as this one
 	decider.Bounds = s.bounds
 	decider.Now = func() time.Time { return s.clocks.Corrected(time.Now()) }
 	s.controller = controller.New(controller.Options{

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/histogram"
+	"balsa/internal/memory"
 	"balsa/internal/throttle"
 	"balsa/log"
 	"balsa/log/journal"
@@ -197,7 +198,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 }
 
 func (s *Server) openJournal(fs vfs.FS) (err error) {
-	memory := resources.Memory()
+	limit := memory.Limit()
 	s.storage.journal, err = journal.Open(journal.Config{
 		FS:   fs,
 		Root: s.config.DataDir,
@@ -207,7 +208,7 @@ func (s *Server) openJournal(fs vfs.FS) (err error) {
 		}},
 		FileBytes: s.storage.disk.JournalFile(),
 		Growth: &journal.Growth{MostFiles: func() int {
-			return s.storage.disk.JournalFiles(memory, s.frontEnds.descriptors.Journal)
+			return s.storage.disk.JournalFiles(limit, s.frontEnds.descriptors.Journal)
 		}},
 		Logger: s.logger,
 	})

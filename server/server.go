@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"balsa/internal/histogram"
+	"balsa/internal/memory"
 	"balsa/internal/platform"
 	"balsa/internal/rules/bounds"
 	"balsa/internal/throttle"
@@ -109,6 +110,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	if err := errors.Join(c.Validate(), cluster.CheckTopicDefaults(c.TopicDefaults)); err != nil {
 		return nil, err
 	}
+	fitToMemory(&c, memory.Limit(), logger)
 	definitions, err := initial.ReadDefinitions(c.AMQPDefinitions)
 	if err != nil {
 		return nil, fmt.Errorf("amqp-definitions: %w", err)

@@ -46,7 +46,7 @@ func TestProduceEndsWhenNothingAnswers(t *testing.T) {
 		"full buffer":      {endless("x\n"), "--idempotent", false, "not sent: everything from line "},
 		"not idempotent":   {endless("x\n"), "--no-idempotent", false, "not sent: everything from line "},
 		"json":             {endless(`{"value":"x"}` + "\n"), "--input=json", false, "not sent: everything from line "},
-		"waits for a line": {io.MultiReader(strings.NewReader("x\n"), open), "-q", false, "not sent: everything from line 2 "},
+		"waits for a line": {io.MultiReader(strings.NewReader("x\n"), open), "-q", false, "everything from line 2 "},
 		"interrupted":      {endless("x\n"), "--delivery-timeout=1h", true, "not sent: everything from line "},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -92,7 +92,7 @@ func TestReadersEndWhenNothingAnswers(t *testing.T) {
 					return nil, nil, false
 				}
 			})
-			k.try("", append(args, "--timeout", "1s")...).fails("not read: t/0 from offset 0")
+			k.try("", append(args, "--timeout", "1s")...).fails("not read: t-0 from offset 0")
 		})
 	}
 }

@@ -67,13 +67,16 @@ type Redriven struct {
 // Dead letters that arrive meanwhile are not moved, so a message that fails again does not loop.
 // A full queue ends the redrive, and the dead letters that do not fit stay.
 //
-// The end of ctx ends the redrive after the batch that is under way. The result is complete, also
-// after an error.
+// The end of ctx ends the redrive after the batch that is under way, or after Patience. The result is
+// complete, also after an error.
 func (q *Queues) Redrive(ctx context.Context, queue string, o RedriveOptions) (Redriven, error) {
 	r := redrive{
 		Queues: q, RedriveOptions: o, queue: queue, started: time.Now(), report: Redriven{Queue: queue},
 		targets: map[string]deduplicating{}, homes: letterHomes{queues: q}, reads: map[string]error{},
 	}
+	whole, cancel := timers.Outlast(ctx, q.timeout())
+	defer cancel()
+	r.whole = whole
 	topics, err := r.findSources(ctx)
 	r.report.From = topics
 	for _, topic := range topics {
@@ -87,6 +90,9 @@ func (q *Queues) Redrive(ctx context.Context, queue string, o RedriveOptions) (R
 type redrive struct {
 	*Queues
 	RedriveOptions
+
+	// whole ends one timeout after an interrupt, which must not come between sending and acknowledging.
+	whole context.Context //nolint:containedctx // one limit for all that follows the interrupt
 
 	queue   string
 	started time.Time
@@ -145,7 +151,7 @@ func (r *redrive) move(ctx context.Context, topic string) error {
 			err = &PausedError{topic}
 		}
 	}
-	return errors.Join(err, r.releaseLeft(ctx, topic, &l))
+	return errors.Join(err, r.releaseLeft(topic, &l))
 }
 
 // begin creates the topic's group if it does not exist, and counts the dead letters.
@@ -261,7 +267,7 @@ type outcomes struct {
 // send sends the messages of dead letters, and acknowledges the dead letters whose message the queue
 // has. If some failed, it releases those and returns an error.
 func (r *redrive) send(ctx context.Context, l *letters, chosen []DeadLetter) error {
-	whole := context.WithoutCancel(ctx) // an interrupt must not come between sending and acknowledging
+	whole := r.whole
 	var o outcomes
 	queues := map[string][]*DeadLetter{} // several queues can share a dead-letter topic
 	allowed := r.pause(ctx, len(chosen))
@@ -338,8 +344,8 @@ func anyOf(errs map[Place]error) error {
 }
 
 // releaseLeft ends the member and releases the dead letters that were not chosen.
-func (r *redrive) releaseLeft(ctx context.Context, topic string, l *letters) error {
-	whole := context.WithoutCancel(ctx)
+func (r *redrive) releaseLeft(topic string, l *letters) error {
+	whole := r.whole
 	r.report.Left += len(l.left)
 	l.member.Close(0)
 	err := beyond(topic, l.left, r.most)

@@ -12,6 +12,7 @@ import (
 
 	"balsa/internal/client/operator"
 	"balsa/internal/client/schemas"
+	"balsa/internal/memory"
 	"balsa/protocol/queue"
 )
 
@@ -23,7 +24,6 @@ const (
 	maxWindowBytes = 16 << 20  // limit of a window: with larger records, it gets fewer of them
 	maxWindow      = 50_000    // records of a window
 	maxDecoded     = 10_000    // likewise, if they may have to be decoded
-	pageBytes      = 64 << 20  // after which a page shows the messages found so far
 
 	readCommitted = 1 // the isolation level
 )
@@ -96,7 +96,7 @@ type reading struct {
 	matches     func(*kgo.Record) bool                  // nil: all
 	skip        func(partition int32, from int64) int64 // see source
 	annotate    func(*message, *kgo.Record)
-	until       time.Time // time limit of a search; zero: the reading ends after pageBytes
+	until       time.Time // time limit of a search; zero: the reading ends after memory.ConsolePage
 
 	decode decoder // nil: messages are shown as stored
 
@@ -111,7 +111,8 @@ func (r *reading) run(ctx context.Context) error {
 		if err := r.round(ctx); err != nil {
 			return err
 		}
-		if r.until.IsZero() && r.bytes >= pageBytes || !r.until.IsZero() && time.Now().After(r.until) {
+		full := int64(r.bytes) >= memory.ConsolePage.Bytes()
+		if r.until.IsZero() && full || !r.until.IsZero() && time.Now().After(r.until) {
 			return nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"balsa/internal/keylimit"
+	"balsa/internal/memory"
 	"balsa/internal/priority"
 	"balsa/log"
 	"balsa/log/batch"
@@ -102,9 +103,9 @@ func TestOpenBatchesAreLimited(t *testing.T) {
 	f.config.Fair = true
 	f.writeByKey(4, 200, batch.CodecGzip)
 	open := &f.engine.Turns.openBytes
-	open.Store(maxOpenBytes) // other partitions have them all
+	open.Store(memory.OpenBatches.Bytes()) // other partitions have them all
 	f.want("without room", f.acquire("m", 4), "0/1", "200/1", "400/1", "600/1")
-	if open.Swap(0) != maxOpenBytes {
+	if open.Swap(0) != memory.OpenBatches.Bytes() {
 		t.Error("the node's limit was passed")
 	}
 	if f.acquire("m", 4); open.Load() == 0 {

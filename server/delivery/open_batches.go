@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/memory"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -19,9 +20,6 @@ import (
 // decompressed, and with the keys of their records.
 
 const (
-	// maxOpenBytes bounds the open batches of a node. A partition may take as much as it leaves
-	// free, so there is always room for another.
-	maxOpenBytes = 128 << 20
 	// maxColdBytes bounds the cold batches of a partition. A batch is cold if it was used only
 	// once, and no key is known to need it again. Without the bound, scattered records would fill
 	// the memory.
@@ -111,7 +109,9 @@ func (o *openBatches) add(term raft.Leadership, b *openBatch, now time.Time) {
 	if b.cold {
 		o.closeCold(maxColdBytes - size)
 	}
-	fits := func() bool { return o.bytes+size <= maxOpenBytes-(o.node.Load()+size) }
+	// A partition may take as much as it leaves free, so there is always room for another.
+	limit := memory.OpenBatches.Bytes()
+	fits := func() bool { return o.bytes+size <= limit-(o.node.Load()+size) }
 	if !fits() {
 		o.closeIf(func(old *openBatch) bool { return now.Sub(old.used).Abs() >= openCrowded })
 	}

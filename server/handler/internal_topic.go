@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/memory"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
@@ -79,7 +80,7 @@ func (r internalReplica) Fetch(a partition.FetchArgs) (partition.Fetched, error)
 		return unknown, err
 	}
 	held := &r.broker.offsetsMemory
-	if held.Load() > maxOffsetsMemory {
+	if held.Load() > memory.OffsetsReads.Bytes() {
 		a.MaxBytes = 0
 	}
 	f, inRange := partition.Fetched{DivergingEpoch: -1}, false
@@ -102,10 +103,6 @@ func (r internalReplica) Fetch(a partition.FetchArgs) (partition.Fetched, error)
 	}
 	return f, nil
 }
-
-// maxOffsetsMemory bounds the records of __consumer_offsets that wait to be sent by this broker, in
-// bytes. Beyond it, a fetch returns only one record.
-const maxOffsetsMemory = 64 << 20
 
 // Changes returns nil, so every fetch reads the partition.
 func (internalReplica) Changes() *atomic.Uint64 { return nil }

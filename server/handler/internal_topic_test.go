@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/memory"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -110,7 +111,7 @@ func TestInternalTopicIsRead(t *testing.T) {
 		for _, c := range []struct {
 			held    int64
 			records int32
-		}{{maxOffsetsMemory, 2}, {maxOffsetsMemory + 1, 1}} {
+		}{{memory.OffsetsReads.Bytes(), 2}, {memory.OffsetsReads.Bytes() + 1, 1}} {
 			w.broker.offsetsMemory.Store(c.held)
 			got = ask[*kmsg.FetchResponse](w, req).Topics[0].Partitions[0]
 			if h := batch.Batch(got.RecordBatches).Header(); h.Count != c.records {

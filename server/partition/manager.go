@@ -19,6 +19,7 @@ import (
 
 	"balsa/internal/archive/cache"
 	"balsa/internal/archive/replica"
+	"balsa/internal/memory"
 	"balsa/internal/rules/bounds"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
@@ -131,13 +132,8 @@ type Manager struct {
 	configured atomic.Uint64 // the version of the metadata whose topic configs all replicas have
 }
 
-const (
-	// readMemory bounds the memory for reads of compacted logs on this node. Larger reads are sent
-	// in pieces.
-	readMemory = 64 << 20
-	// sweepInterval is how often Run does the periodic work of the replicas, except retention.
-	sweepInterval = 5 * time.Second
-)
+// sweepInterval is how often Run does the periodic work of the replicas, except retention.
+const sweepInterval = 5 * time.Second
 
 // NewManager returns a Manager without replicas.
 func NewManager(c ManagerConfig) (*Manager, error) {
@@ -147,7 +143,7 @@ func NewManager(c ManagerConfig) (*Manager, error) {
 	m := &Manager{
 		ManagerConfig: c, peers: peer.New(c.Call, c.Logger), logsDir: path.Join(c.Dir, LogsDir),
 		replicas: map[raft.GroupID]*localReplica{}, unremoved: map[raft.GroupID]bool{},
-		slots: make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(readMemory),
+		slots: make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(memory.CompactedReads.Bytes()),
 		ledgers: newLedgers(c.Bounds),
 		aside:   map[raft.GroupID]setAside{}, asides: rand.Uint64() | 1, rejoining: c.Rejoining,
 		suspects: suspects{ids: map[raft.GroupID]struct{}{}},

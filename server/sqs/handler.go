@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/memory"
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/throttle"
@@ -104,9 +105,9 @@ type Limits struct {
 	Waiting   int   // calls of ReceiveMessage that wait for messages
 }
 
-// DefaultLimits returns limits for a node of any size.
+// DefaultLimits returns limits that fit the memory of this process.
 func DefaultLimits() Limits {
-	return Limits{BodyBytes: 256 << 20, Waiting: int(bounds.WaitingCalls.Bound().All)}
+	return Limits{BodyBytes: memory.SQSRequests.Bytes(), Waiting: int(bounds.WaitingCalls.Bound().All)}
 }
 
 const (

@@ -16,6 +16,7 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/store"
 	"balsa/internal/bytepool"
+	"balsa/internal/memory"
 	"balsa/internal/throttle"
 	"balsa/log/vfs"
 )
@@ -36,8 +37,6 @@ type Config struct {
 const (
 	// loadConcurrency bounds the requests to the store, and with them the buffers.
 	loadConcurrency = 16
-	// tableMemory bounds the memory for the tables of segments.
-	tableMemory = 16 << 20
 	// failurePause is how long readers get the error of a load, before it is tried again.
 	failurePause = time.Second
 	// unreadTimeout is how long a loaded item is kept for the reader that has asked for it.
@@ -76,7 +75,8 @@ func New(c Config) (*Cache, error) {
 	}
 	cache := &Cache{
 		config: c, slots: make(chan struct{}, loadConcurrency),
-		tables: lru{limit: tableMemory, items: map[key]*item{}}, chunks: lru{limit: c.Bytes, items: map[key]*item{}},
+		tables: lru{limit: memory.ArchiveTables.Bytes(), items: map[key]*item{}},
+		chunks: lru{limit: c.Bytes, items: map[key]*item{}},
 	}
 	cache.life, cache.end = context.WithCancel(context.Background())
 	return cache, nil

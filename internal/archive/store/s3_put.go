@@ -14,20 +14,18 @@ import (
 	"sync"
 
 	"github.com/minio/minio-go/v7"
+
+	"balsa/internal/memory"
 )
 
 // A bucket with Object Lock takes only uploads that begin with their checksum, so the object must
 // pass through memory. Other buckets get a stream, once one upload has worked without a checksum.
-const (
-	// maxBuffered is the largest object that is held in memory. A segment of the default size fits.
-	maxBuffered = 80 << 20
-	// partSize is the size of a part of a larger object, if the bucket needs checksums.
-	partSize = 16 << 20
-)
+// An object beyond memory.Upload is sent in parts of partSize, if the bucket needs checksums.
+const partSize = 16 << 20
 
 func (b *bucket) Put(ctx context.Context, name string, body io.Reader, size int64) error {
 	needsChecksum := b.needsChecksum.Load()
-	if size <= maxBuffered && (needsChecksum || !b.takesStreams.Load()) {
+	if size <= memory.Upload.Bytes() && (needsChecksum || !b.takesStreams.Load()) {
 		content := make([]byte, size)
 		if _, err := io.ReadFull(body, content); err != nil {
 			return b.counters.result(fmt.Errorf("put %s: read the body: %w", b.where(name), err))

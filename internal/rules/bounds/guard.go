@@ -14,7 +14,8 @@ import (
 
 // Config connects a Guard to its node.
 type Config struct {
-	Percent int // the setting limits-percent; 0: 100
+	Percent int   // the setting limits-percent; 0: 100
+	Memory  int64 // of the node, in bytes; 0: unknown
 	// UserOf is acl.Set.UserOf with the present ACLs; nil: they are not enforced.
 	UserOf func(r Resource, name string) string
 	Now    func() time.Time
@@ -56,10 +57,10 @@ func New(c Config) *Guard { return &Guard{config: c, reached: map[reachedKey]*re
 
 // Limit returns the limit of a kind for all users. It is 0 if a setting gives the limit.
 func (g *Guard) Limit(k Kind) int64 {
-	if g == nil || g.config.Percent == 0 {
+	if g == nil {
 		return table[k].All
 	}
-	return table[k].All * int64(g.config.Percent) / 100
+	return fitted(k, g.config.Memory) * int64(cmp.Or(g.config.Percent, 100)) / 100
 }
 
 // Ledger returns an empty ledger for a kind. If a setting gives the limit, call SetLimit.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/memory"
 	"balsa/internal/platform"
 	"balsa/internal/timers"
 	"balsa/raft"
@@ -117,17 +118,14 @@ func (d *Disk) JournalFile() int64 {
 // JournalFiles returns how many files the journal may have now, or 0 if the disk has no room for
 // more than the usual ones. Each file takes one of descriptors. All together take an eighth of the
 // node's memory at most, because a recovery reads them at once. memory is 0 if it is unknown.
-func (d *Disk) JournalFiles(memory int64, descriptors int) int {
+func (d *Disk) JournalFiles(nodeMemory int64, descriptors int) int {
 	total, usable, err := d.usage()
 	reserve := reserveOf(total)
 	if err != nil || !isRoomy(total, usable) {
 		return 0
 	}
 	files := int64(min(mostJournalFiles, descriptors))
-	if memory > 0 {
-		files = min(files, memory/8/max(reserve/mostJournalFiles, 1))
-	}
-	return int(files)
+	return int(min(files, memory.Journal.Of(nodeMemory)/max(reserve/mostJournalFiles, 1)))
 }
 
 // Space returns which writes are allowed. Near the reserve it checks the disk at each call, because

@@ -2,6 +2,5 @@
 //
 // The entry points are:
 //   - Disk, which watches the free space and keeps a reserve (disk.go).
-//   - MaxReplicas and RequestMemory, which divide the Memory (capacity.go).
 //   - DivideDescriptors, which divides the DescriptorLimit (descriptors.go).
 package resources

@@ -3,6 +3,7 @@ package queuecmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -70,6 +71,10 @@ func (c *redriveCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	} else {
 		c.print(std, q, report)
+		if err != nil && queue.Temporary(err) || errors.Is(err, context.Canceled) {
+			fmt.Fprintln(std.Err, "no dead letter is lost: run the command again to move the rest; "+
+				"those of the last batch may then arrive twice")
+		}
 	}
 	return q.explain(ctx, err)
 }

@@ -108,9 +108,15 @@ func (o *options) prepare(ctx context.Context, std *cli.Streams, topic *topicFla
 		return func() {}, nil
 	}
 	return func() {
-		if cluster, limited, done, err := o.Operate(context.WithoutCancel(ctx)); err == nil {
+		ctx, cancel := timers.Outlast(ctx, slowAnswer)
+		defer cancel()
+		cluster, limited, done, err := o.Operate(ctx)
+		if err == nil {
 			defer done()
-			_, _ = cluster.DeleteTopics(limited, o.Topic)
+			_, err = cluster.DeleteTopics(limited, o.Topic)
+		}
+		if err != nil {
+			cli.Warnf(std, "topic %s may be left; delete it with `balsa topic delete %[1]s`", o.Topic)
 		}
 	}, nil
 }

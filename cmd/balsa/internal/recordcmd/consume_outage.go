@@ -82,7 +82,8 @@ func (o *outage) ask(ctx context.Context) error {
 	}
 	for p := range reading {
 		if end, ok := ends.Lookup(p.Topic, p.Number); !ok || end.Err != nil {
-			return fmt.Errorf("partition %s does not answer: %w", p, cmp.Or[error](err, end.Err, kerr.LeaderNotAvailable))
+			cause := cmp.Or[error](err, end.Err, kerr.LeaderNotAvailable)
+			return fmt.Errorf("partition %s does not answer: %w", p, cause)
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package resources
+package memory
 
 import "golang.org/x/sys/unix"
 
