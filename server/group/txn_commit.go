@@ -19,7 +19,7 @@ const txnCommitTopicID = 6
 type Verification struct {
 	producerID int64
 	epoch      int16
-	ended      bool // the transaction has ended since BeginVerification
+	ended      *kerr.Error // the commit's error, if the transaction has ended since BeginVerification
 }
 
 // BeginVerification starts a transactional commit. known is set if the transaction is known to be
@@ -126,10 +126,7 @@ func (l *Leader) validateProducer(v *Verification, epoch int16) *kerr.Error {
 	if p := l.state.producers[v.producerID]; p != nil && epoch < p.epoch {
 		return kerr.InvalidProducerEpoch
 	}
-	if v.ended {
-		return kerr.InvalidTxnState
-	}
-	return nil
+	return v.ended
 }
 
 // Marker ends a producer's transaction in a shard, like a transaction marker in a partition.
@@ -177,10 +174,12 @@ func (l *Leader) EndTransaction(now time.Time, m Marker, done func(err *kerr.Err
 		}
 	}
 	for v := range l.verifying[id] {
-		// A verification with the marker's epoch belongs to the next transaction, which the client
-		// may start before the markers are written.
-		if !m.epochBump() || v.epoch < m.ProducerEpoch {
-			v.ended = true
+		// With an epoch for each transaction, a verification with the marker's epoch belongs to the
+		// next transaction. The client may start that before the markers are written.
+		if v.epoch < m.ProducerEpoch {
+			v.ended = kerr.InvalidProducerEpoch
+		} else if !m.epochBump() {
+			v.ended = kerr.InvalidTxnState
 		}
 	}
 	count(l.ending, id, 1)

@@ -222,6 +222,11 @@ func TestTransactionalCommitEpochBump(t *testing.T) {
 	h.expect("end of a producer that is not known", h.mark(Marker{ProducerID: 8, ProducerEpoch: 1, CoordinatorEpoch: 3, TransactionVersion: 2}), "ok")
 	h.expect("its commit", txnCode(h.txnCommitVerified(fresh, newTxnCommit("g", 8, 0, 0, 30))), "INVALID_PRODUCER_EPOCH")
 	h.expect("nothing changed", h.fetched("g", 0, true), "20")
+
+	racing, _ := h.leader.BeginVerification(9, 0)
+	h.leader.EndTransaction(h.now, Marker{ProducerID: 9, ProducerEpoch: 1, TransactionVersion: 2}, func(*kerr.Error) {})
+	h.expect("commit while the marker is being written",
+		txnCode(h.txnCommitVerified(racing, newTxnCommit("g", 9, 0, 0, 30))), "INVALID_PRODUCER_EPOCH")
 }
 
 func TestTransactionalCommitValidation(t *testing.T) {

@@ -198,6 +198,10 @@ func (p *producer) check(h batch.Header, v *Verification) (duplicate *sequenced,
 			}
 		}
 	}
+	if p != nil && h.ProducerEpoch < p.epoch {
+		return nil, fmt.Errorf("%w: epoch %d is older than the producer's latest epoch %d",
+			kerr.InvalidProducerEpoch, h.ProducerEpoch, p.epoch)
+	}
 	if h.IsTransactional() && v == nil && (p == nil || !p.open() || p.epoch != h.ProducerEpoch) {
 		return nil, fmt.Errorf("%w: the batch is not part of an ongoing transaction", kerr.InvalidTxnState)
 	}
@@ -211,9 +215,6 @@ func (p *producer) check(h batch.Header, v *Verification) (duplicate *sequenced,
 }
 
 func (p *producer) checkSequence(h batch.Header, v *Verification) error {
-	if p != nil && h.ProducerEpoch < p.epoch {
-		return fmt.Errorf("%w: epoch %d is older than the producer's latest epoch %d", kerr.InvalidProducerEpoch, h.ProducerEpoch, p.epoch)
-	}
 	if v != nil && v.lowest >= 0 && h.BaseSequence > v.lowest {
 		// An earlier batch still waits for the coordinator's response, and must be appended first.
 		return fmt.Errorf("%w: got sequence %d while %d is still being verified", kerr.OutOfOrderSequenceNumber, h.BaseSequence, v.lowest)

@@ -156,6 +156,9 @@ func TestTransactionRules(t *testing.T) {
 	if _, err := f.send(transactional(t, 1, 0, 2, "zombie")); !errors.Is(err, kerr.InvalidProducerEpoch) {
 		t.Errorf("a batch of the epoch that the marker ended: %v", err)
 	}
+	if _, err := p.Produce(transactional(t, 1, 0, 2, "zombie"), nil); !errors.Is(err, kerr.InvalidProducerEpoch) {
+		t.Errorf("a batch that needed no verification before the marker: %v", err)
+	}
 	if _, err := f.send(transactional(t, 1, 1, 3, "gap")); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 		t.Errorf("a new epoch that does not begin at 0: %v", err)
 	}
@@ -193,7 +196,7 @@ func TestMarkerInFlightIsSharedAndOrdered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.Produce(transactional(t, 1, 0, 1, "late"), v); !errors.Is(err, kerr.InvalidTxnState) {
+	if _, err := p.Produce(transactional(t, 1, 0, 1, "late"), v); !errors.Is(err, kerr.InvalidProducerEpoch) {
 		t.Errorf("a batch whose verification is older than the marker: %v", err)
 	}
 	p.Release(h, v)

@@ -23,7 +23,7 @@ type Verification struct {
 	lowest    int32 // the lowest sequence number that waits for the response; -1 once a batch was appended
 	epochBump bool  // the producer's epoch rises with each transaction (transaction version 2)
 	users     int
-	ended     bool // a marker was written since it began
+	ended     *kerr.Error // the error of its batches, if a marker was written since it began
 }
 
 // Verify begins a Verification for a batch with header h. The batch need not have been validated.
@@ -93,8 +93,8 @@ func (v *Verification) check(now raft.Leadership) error {
 		return nil
 	case v.leading != now:
 		return fmt.Errorf("%w: leadership changed while the transaction was verified", kerr.NotLeaderForPartition)
-	case v.ended:
-		return fmt.Errorf("%w: the transaction ended while it was verified", kerr.InvalidTxnState)
+	case v.ended != nil:
+		return fmt.Errorf("%w: the transaction ended while it was verified", v.ended)
 	}
 	return nil
 }
@@ -115,6 +115,9 @@ func (p *Partition) endVerification(m *Marker) {
 	if v == nil || v.epoch > m.ProducerEpoch || m.epochBump() && v.epoch == m.ProducerEpoch {
 		return
 	}
-	v.ended = true
+	v.ended = kerr.InvalidTxnState
+	if v.epoch < m.ProducerEpoch { // as after a timeout; clients recover from this error
+		v.ended = kerr.InvalidProducerEpoch
+	}
 	delete(p.verifying, m.ProducerID)
 }

@@ -118,6 +118,10 @@ func (t *stored) checkEndWithBump(producerID int64, epoch int16, commit, busy bo
 		return false, kerr.ConcurrentTransactions
 	case t.Status == Ongoing:
 		return false, nil
+	case repeats && !sameOutcome && commit:
+		// The coordinator has aborted the transaction, after its timeout or for a new producer. Clients
+		// take INVALID_TXN_STATE for their own bug, and do not recover (KAFKA-20785).
+		return false, kerr.ProducerFenced
 	case repeats && !sameOutcome:
 		return false, kerr.InvalidTxnState
 	case t.Status.prepared():

@@ -95,7 +95,7 @@ func TestEnd(t *testing.T) {
 		{"PrepareCommit", 5, previous, true, kerr.ConcurrentTransactions, "PrepareCommit"},
 		{"PrepareCommit", 5, previous, false, kerr.InvalidTxnState, "PrepareCommit"},
 		{"PrepareAbort", 5, previous, false, kerr.ConcurrentTransactions, "PrepareAbort"},
-		{"PrepareAbort", 5, previous, true, kerr.InvalidTxnState, "PrepareAbort"},
+		{"PrepareAbort", 5, previous, true, kerr.ProducerFenced, "PrepareAbort"},
 		{"CompleteCommit", 4, current, true, nil, "CompleteCommit"},
 		{"CompleteCommit", 4, current, false, kerr.InvalidTxnState, "CompleteCommit"},
 		{"CompleteCommit", 5, previous, true, nil, "CompleteCommit"},
@@ -105,7 +105,7 @@ func TestEnd(t *testing.T) {
 		{"CompleteAbort", 4, current, false, nil, "CompleteAbort"},
 		{"CompleteAbort", 4, current, true, kerr.InvalidTxnState, "CompleteAbort"},
 		{"CompleteAbort", 5, previous, false, nil, "CompleteAbort"},
-		{"CompleteAbort", 5, previous, true, kerr.InvalidTxnState, "CompleteAbort"},
+		{"CompleteAbort", 5, previous, true, kerr.ProducerFenced, "CompleteAbort"},
 		{"CompleteAbort", 5, current, true, kerr.InvalidTxnState, "CompleteAbort"},
 		{"CompleteAbort", 5, current, false, nil, "CompleteAbort"},
 	} {
@@ -285,11 +285,8 @@ func TestTimeout(t *testing.T) {
 		_, err := h.end(4, "tx", p, true)
 		want(t, "late commit", err, kerr.ProducerFenced)
 		_, err = h.end(5, "tx", p, true)
-		wanted := kerr.InvalidTxnState
-		if version < 2 {
-			wanted = kerr.ProducerFenced
-		}
-		want(t, "late commit with epoch bump", err, wanted)
+		want(t, "late commit with epoch bump", err, kerr.ProducerFenced)
+		want(t, "late partition", h.add("tx", p, topic("d", 0)), kerr.ProducerFenced)
 		// KIP-360: with transaction version 2 the producer may continue, because no other producer
 		// has fenced it.
 		recovered, err := h.initProducer("tx", p)

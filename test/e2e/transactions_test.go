@@ -22,6 +22,9 @@ import (
 var (
 	kafkaSeeds = flag.String("kafka", "", "host:port of an Apache Kafka, of which to record the transcripts instead of comparing with them")
 	transcript = "testdata/transactions-kafka-4.4.0.txt"
+	// lateCommits are the lines of the transcript with a commit after an abort. Later releases of Kafka
+	// answer them with PRODUCER_FENCED (KAFKA-20785).
+	lateCommits = []int{45, 103, 122}
 )
 
 // TestTransactionProtocol runs every step of the transaction protocol, also invalid ones. The
@@ -51,6 +54,9 @@ func TestTransactionProtocol(t *testing.T) {
 	want, err := os.ReadFile(transcript)
 	must(t, err)
 	gotLines, wantLines := strings.Split(got.String(), "\n"), strings.Split(string(want), "\n")
+	for _, n := range lateCommits {
+		wantLines[n-1] = strings.Replace(wantLines[n-1], "INVALID_TXN_STATE", "PRODUCER_FENCED", 1)
+	}
 	title := ""
 	for i, line := range wantLines {
 		if strings.HasPrefix(line, "#") {
