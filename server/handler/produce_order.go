@@ -2,6 +2,7 @@ package handler
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -16,7 +17,8 @@ import (
 // was refused with a retriable error, for example because the leader was not ready. The batches
 // behind it could then be accepted, because a partition accepts any sequence number from a producer
 // that it does not know, and the refused batch could never be written. So they are refused with the
-// same error until the client sends the first one again.
+// same error until the client sends the first one again. The same holds for a batch that the client
+// may split: see errorBehind.
 //
 // A partition that knows the producer refuses those batches by itself, but with errors that end a
 // transaction in some clients. So they get the error of the first batch, too: see cause.
@@ -41,6 +43,7 @@ type sentBatch struct {
 
 	epoch    int16
 	sequence int32
+	records  int32
 }
 
 func readSentBatch(at cluster.TopicPartition, b []byte) sentBatch {
@@ -48,7 +51,7 @@ func readSentBatch(at cluster.TopicPartition, b []byte) sentBatch {
 	if err != nil {
 		return sentBatch{producerAt: producerAt{at, -1}} // the partition refuses it for the same reason
 	}
-	return sentBatch{producerAt{at, h.ProducerID}, h.ProducerEpoch, h.BaseSequence}
+	return sentBatch{producerAt{at, h.ProducerID}, h.ProducerEpoch, h.BaseSequence, h.Count}
 }
 
 type refusal struct {
@@ -90,7 +93,7 @@ func mayFollowRefusal(err error) bool {
 	return errors.Is(err, kerr.OutOfOrderSequenceNumber) || errors.Is(err, kerr.InvalidTxnState)
 }
 
-// cause returns the retriable error of an earlier batch of b's producer, or nil. Call it when the
+// cause returns the errorBehind of an earlier batch of b's producer, or nil. Call it when the
 // earlier requests of the connection are answered, because only then are their errors known.
 func (o *produceOrder) cause(b sentBatch) error {
 	o.mu.Lock()
@@ -106,9 +109,26 @@ func (r *refusal) before(b sentBatch) bool {
 	return r.epoch == b.epoch && r.sequence < b.sequence && time.Since(r.at) < timers.ClientRetry
 }
 
-// remember stores a batch that was refused. Only errors after which the client retries matter.
+// errorBehind returns the error for the batches behind b, which was refused with err. It returns
+// nil if no client sends the records of b again.
+//
+// Java splits a batch that is too large, and sends the pieces with the same sequence numbers. Other
+// clients give it up. So the batches behind it get the error that a partition gives to a producer
+// that it knows, which both kinds of client expect.
+func (b sentBatch) errorBehind(err error) error {
+	switch code := errorCode(err); {
+	case kerr.IsRetriable(kerr.ErrorForCode(code)):
+		return err
+	case code == kerr.MessageTooLarge.Code && b.records > 1:
+		return fmt.Errorf("%w: the batch with sequence %d was too large, and has to come first",
+			kerr.OutOfOrderSequenceNumber, b.sequence)
+	}
+	return nil
+}
+
+// remember stores a batch that was refused, if the client may send it again.
 func (o *produceOrder) remember(b sentBatch, err error) {
-	if b.id < 0 || !kerr.IsRetriable(kerr.ErrorForCode(errorCode(err))) {
+	if err = b.errorBehind(err); b.id < 0 || err == nil {
 		return
 	}
 	o.mu.Lock()

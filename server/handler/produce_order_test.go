@@ -20,9 +20,10 @@ func TestProduceKeepsTheOrderOfRefusedBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		r := w.replica(idT, 0)
+		records := 1
 		send := func(epoch int16, sequence int32, want *kerr.Error) {
 			t.Helper()
-			b, err := batch.BuildRecords([]batch.Record{{Value: []byte("v")}}, batch.BuildOptions{
+			b, err := batch.BuildRecords(make([]batch.Record, records), batch.BuildOptions{
 				Producer: &batch.Producer{ID: 7, Epoch: epoch, Sequence: sequence},
 			})
 			if err != nil {
@@ -90,6 +91,21 @@ func TestProduceKeepsTheOrderOfRefusedBatches(t *testing.T) {
 			time.Sleep(timers.ClientRetry)
 			send(1, 4, gap)
 		}
+
+		// Java splits a batch of several records that is too large, and sends the pieces.
+		r.producers, records = nil, 2
+		tooLarge := func(epoch int16) {
+			r.produceErr = kerr.MessageTooLarge
+			send(epoch, 0, kerr.MessageTooLarge)
+			r.produceErr = nil
+			send(epoch, 2, kerr.OutOfOrderSequenceNumber)
+		}
+		tooLarge(2)
+		tooLarge(2) // the first piece is still too large
+		send(2, 0, nil)
+		send(2, 2, nil)
+		tooLarge(3)
+		send(4, 0, nil) // other clients give the batch up, and take a new epoch
 	})
 }
 
