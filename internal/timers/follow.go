@@ -13,6 +13,10 @@ const RetryPause = 20 * time.Millisecond
 // within about a second (retry.backoff.max.ms) or not at all.
 const ClientRetry = 10 * time.Second
 
+// ProducerRetry is how long after its last write a producer may still repeat a request. Clients give
+// up after delivery.timeout.ms, which is 2 minutes in Java and 5 in librdkafka.
+const ProducerRetry = 10 * time.Minute
+
 // FollowLeader calls ask until it returns false. Each call must look the leader up again, and
 // returns true if there is none or it has moved. FollowLeader gives up when timeout has passed or
 // ctx ends. Then the outcome of the last call stands.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/timers"
 )
 
 // producer is a producer that commits offsets in transactions.
@@ -152,11 +154,19 @@ func (g *stored) unstable(topic string, partition int32) bool {
 	return g != nil && len(g.pending[topic][partition]) > 0
 }
 
-// expireProducers removes the producers that have been idle for producer.id.expiration.ms.
+// manyProducers is the number of producers in a shard from which they expire early. Some programs
+// take a new producer id for each transaction.
+const manyProducers = 100_000
+
+// expireProducers removes the producers that have been idle for producer.id.expiration.ms. If there are
+// many, it removes all that can no longer be retrying.
 func (l *Leader) expireProducers(now time.Time) {
 	expiration := l.env.Config.ProducerIDExpiration
 	if l.env.ProducerIDExpiration != nil {
 		expiration = l.env.ProducerIDExpiration()
+	}
+	if len(l.state.producers) >= manyProducers {
+		expiration = min(expiration, timers.ProducerRetry)
 	}
 	oldest := now.Add(-expiration).UnixMilli()
 	var records []record

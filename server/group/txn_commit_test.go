@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/timers"
 )
 
 func newTxnCommit(group string, producerID int64, epoch int16, partition int32, offset int64) *kmsg.TxnOffsetCommitRequest {
@@ -299,6 +301,20 @@ func TestTransactionalCommitDeletion(t *testing.T) {
 		t.Errorf("producers are remembered for ever: %v", h.state.producers)
 	}
 	h.lead()
+}
+
+func TestManyProducersExpireEarly(t *testing.T) {
+	for producers, want := range map[int64]int{1000: 1000, manyProducers: 1} {
+		h := newHarness(t)
+		h.expect("commit", txnCode(h.txnCommit(newTxnCommit("g", 0, 0, 0, 10))), "ok")
+		for id := int64(1); id < producers; id++ {
+			transactionEnded{producerID: id, time: h.now.UnixMilli()}.apply(h.state)
+		}
+		h.advance(timers.ProducerRetry + h.config.OffsetsRetentionCheckInterval)
+		if len(h.state.producers) != want || h.state.producers[0] == nil {
+			t.Errorf("%d of %d producers are left, want %d with the open one", len(h.state.producers), producers, want)
+		}
+	}
 }
 
 // TestTransactionsModel compares random commits and ends of transactions with a simple model: a

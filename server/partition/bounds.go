@@ -20,12 +20,15 @@ func newLedgers(g *bounds.Guard) ledgers {
 // accounts are a partition's part of the ledgers. They belong to the user of its topic.
 type accounts struct {
 	guard     *bounds.Guard
-	ids       *bounds.Account // the deduplication ids of a leader
-	producers *bounds.Account // the producers that a replica knows; exact after each sweep
+	ids       *bounds.Account   // the deduplication ids of a leader
+	producers *bounds.Account   // the producers that a replica knows; exact after each sweep
+	makeRoom  func(user string) // for producers
 }
 
 func (m *Manager) openAccounts(topic string) accounts {
-	a := accounts{guard: m.Bounds, ids: m.ledgers.ids.Open(""), producers: m.ledgers.producers.Open("")}
+	a := accounts{
+		guard: m.Bounds, ids: m.ledgers.ids.Open(""), producers: m.ledgers.producers.Open(""), makeRoom: m.makeRoom,
+	}
 	a.followACLs(topic)
 	return a
 }
@@ -49,9 +52,9 @@ func (p *Partition) countProducers() {
 }
 
 // admitProducer refuses a client's producer that the partition does not know, if the node remembers
-// too many. The caller holds p.mu.
+// too many and can forget none. The caller holds no lock.
 func (p *Partition) admitProducer(id int64, opts produceOptions) error {
-	if opts.fromBroker || schedule.IsProducer(id) { // the broker's own
+	if id < 0 || opts.fromBroker || schedule.IsProducer(id) { // none, or the broker's own
 		return nil
 	}
 	p.machine.mu.Lock()
@@ -60,9 +63,13 @@ func (p *Partition) admitProducer(id int64, opts produceOptions) error {
 	if known {
 		return nil
 	}
-	err := p.accounts.producers.Check(1)
+	account := p.accounts.producers
+	if !account.Fits(1) {
+		p.accounts.makeRoom(account.User())
+	}
+	err := account.Check(1)
 	if err == nil {
-		p.accounts.producers.Add(1)
+		account.Add(1)
 	}
 	return err
 }

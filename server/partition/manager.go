@@ -116,6 +116,9 @@ type Manager struct {
 	// unremoved has the replicas whose removal has failed. Concurrent removals also hold mu to add to it.
 	unremoved map[raft.GroupID]bool
 
+	evicting sync.Mutex     // guards evictor
+	evictor  bounds.Evictor // of producers
+
 	mu       sync.RWMutex // guards replicas and aside
 	replicas map[raft.GroupID]*localReplica
 	aside    map[raft.GroupID]setAside // replicas that are not open because of an error
@@ -148,7 +151,7 @@ func NewManager(c ManagerConfig) (*Manager, error) {
 		aside:   map[raft.GroupID]setAside{}, asides: rand.Uint64() | 1, rejoining: c.Rejoining,
 		suspects: suspects{ids: map[raft.GroupID]struct{}{}},
 	}
-	m.cleaner = newCleaner(m)
+	m.cleaner, m.evictor.Evict = newCleaner(m), m.evictProducers
 	m.image.Store(cluster.NewImage())
 	if err := c.FS.MkdirAll(m.logsDir); err != nil {
 		return nil, fmt.Errorf("create %s: %w", m.logsDir, err)
@@ -258,7 +261,7 @@ func (m *Manager) Run(ctx context.Context) {
 	var scrubbing sync.WaitGroup
 	defer scrubbing.Wait()
 	scrubbing.Go(func() { m.scrub(ctx) })
-	interval := min(sweepInterval, m.RetentionCheck)
+	interval := m.sweepInterval()
 	retained := m.Now()
 	timers.Every(ctx, interval, func() {
 		m.checkFiles()
@@ -283,8 +286,11 @@ func (m *Manager) Run(ctx context.Context) {
 				m.Logger.Error("periodic work on a replica failed", "group", r.id, "err", err)
 			}
 		}
+		m.makeRoomForAll()
 	})
 }
+
+func (m *Manager) sweepInterval() time.Duration { return min(sweepInterval, m.RetentionCheck) }
 
 // sweep does the periodic work of one replica. Producers are forgotten after expiry idle sweeps.
 func (m *Manager) sweep(r *localReplica, expiry int64, retention bool) error {

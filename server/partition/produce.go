@@ -143,6 +143,9 @@ func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, opts produce
 	if err == nil && !opts.tick {
 		err = refuseReserved(h.ProducerID)
 	}
+	if err == nil {
+		err = p.admitProducer(h.ProducerID, opts)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -161,9 +164,6 @@ func (p *Partition) checkAndPropose(b batch.Batch, v *Verification, opts produce
 	h.BaseOffset = 0 // the log assigns offsets, not the client
 	a := &Append{partition: p, batch: b, header: h}
 	if h.ProducerID >= 0 {
-		if err := p.admitProducer(h.ProducerID, opts); err != nil {
-			return nil, err
-		}
 		if earlier, err := p.machine.admitBatch(a, v); err != nil || earlier != nil {
 			return earlier, err
 		}

@@ -143,9 +143,6 @@ func (p *Partition) produceNew(
 		return nil, nil, err
 	}
 	if h.ProducerID >= 0 {
-		if err := p.admitProducer(h.ProducerID, opts); err != nil {
-			return nil, nil, err
-		}
 		if earlier, err := p.machine.admitBatch(a, nil); err != nil || earlier != nil {
 			return earlier, nil, err
 		}

@@ -32,7 +32,10 @@ type sequenced struct {
 
 // producer is the partition's state of one producer id.
 type producer struct {
-	epoch            int16
+	epoch int16
+	// reusesEpoch is set if it has written again in the epoch of an ended transaction, as clients before
+	// KIP-890 do. Like seen, it is not replicated.
+	reusesEpoch      bool
 	coordinatorEpoch int32      // of the last transaction marker
 	txnStart         log.Offset // first offset of the open transaction; noOffset when none is open
 	timestamp        int64      // of the last batch or marker, ms
@@ -63,13 +66,16 @@ func (p *producer) lastSequence() int32 {
 // raise begins a new producer epoch, in which sequence numbers start again.
 func (p *producer) raise(epoch int16) {
 	if p.epoch != epoch {
-		p.epoch, p.batches = epoch, p.batches[:0]
+		p.epoch, p.batches, p.reusesEpoch = epoch, p.batches[:0], false
 	}
 }
 
 // append records a batch of records. It returns true if the batch began a transaction.
 func (p *producer) append(h batch.Header) (began bool) {
 	p.raise(h.ProducerEpoch)
+	if p.coordinatorEpoch != noCoordinator && !p.open() && (len(p.batches) > 0 || !h.IsTransactional()) {
+		p.reusesEpoch = true
+	}
 	if len(p.batches) == retainedBatches {
 		copy(p.batches, p.batches[1:])
 		p.batches = p.batches[:retainedBatches-1]

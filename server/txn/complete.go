@@ -106,7 +106,7 @@ func (l *Leader) expireIDs(now time.Time) {
 			break
 		}
 		expired++
-		l.write(id, []record{transactionDeleted{id}}, func(time.Time, *kerr.Error) {})
+		l.deleteID(id)
 	}
 	if expired > 0 {
 		l.env.Logger.Info("transactional ids expired", "count", expired)

@@ -73,12 +73,14 @@ type Leader struct {
 	steps       timers.Steps
 	closed      bool
 	tally       *bounds.Tally
+	admitting   string // the id of the last call of admit, which must not be evicted for its own growth
 }
 
 // active is the leader's in-memory state of one transactional id.
 type active struct {
-	id      string
-	writing bool // a record is being written; decisions wait for it
+	id       string
+	writing  bool // a record is being written; decisions wait for it
+	deleting bool // that record deletes the id
 	// completing is true from the request for a Completion until the transaction is complete.
 	completing bool
 	waiting    []*waiting // requests to add partitions, in order of arrival
@@ -92,6 +94,7 @@ type active struct {
 func NewLeader(env Environment, state *State, epoch int32, now time.Time) *Leader {
 	l := &Leader{env: env, state: state, epoch: epoch, active: map[string]*active{}}
 	l.tally = env.Bounds.Tally(bounds.TransactionalIDs, l.countIDs)
+	l.tally.EvictBy(l.evictIDs)
 	for id, t := range sorted(state.transactions) {
 		if t.Status.open() {
 			l.proceed(l.activate(id), now)
@@ -197,6 +200,13 @@ func (l *Leader) write(id string, records []record, done func(now time.Time, err
 			l.proceed(a, now)
 		}
 	}})
+}
+
+// deleteID requests the deletion of a transactional id that is not busy.
+func (l *Leader) deleteID(id string) {
+	a := l.activate(id)
+	a.deleting = true
+	l.write(id, []record{transactionDeleted{id}}, func(time.Time, *kerr.Error) { a.deleting = false })
 }
 
 // proceed continues after a change of state: it requests the completion of a decided transaction,

@@ -1,11 +1,5 @@
 package txn
 
-import (
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-)
-
 // ForgetOvertaken deletes the transactional ids whose producers have a later epoch in some partition. That
 // can be so after a recovery from a lost majority. The partition would refuse all epochs up to its own, so
 // the id needs a new producer id. It does not wait for the writes: call it until it returns true.
@@ -16,7 +10,7 @@ func (l *Leader) ForgetOvertaken(epochs map[int64]int16) (done bool) {
 			continue
 		}
 		if done = false; !l.busy(id) && !t.Status.prepared() { // a decided transaction ends first
-			l.write(id, []record{transactionDeleted{id}}, func(time.Time, *kerr.Error) {})
+			l.deleteID(id)
 		}
 	}
 	return done

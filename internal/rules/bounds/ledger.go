@@ -3,6 +3,8 @@ package bounds
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -51,6 +53,13 @@ func (l *Ledger) Held(user string) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.held[user]
+}
+
+// Users returns the users that hold something, in order.
+func (l *Ledger) Users() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Sorted(maps.Keys(l.held))
 }
 
 // Add changes the amount of a user, whatever the limit. n may be negative.
@@ -105,10 +114,14 @@ func (l *Ledger) Take(user string, n int64) error {
 	return l.guard.report(r)
 }
 
+// room returns how much a user may have in all. The caller holds l.mu.
+func (l *Ledger) room(user string) int64 {
+	return roomFor(user, max(l.limit-(l.all-l.counted(l.held[user])), 0))
+}
+
 func (l *Ledger) refusal(user string, n int64) *Refusal {
-	own := l.held[user]
-	room := roomFor(user, max(l.limit-(l.all-l.counted(own)), 0))
-	if n <= 0 || own+n <= room {
+	room := l.room(user)
+	if n <= 0 || l.held[user]+n <= room {
 		return nil
 	}
 	return &Refusal{Kind: l.kind, User: user, limit: l.limit, room: room}
@@ -180,6 +193,13 @@ func (a *Account) Assign(user string) {
 	a.ledger.add(a.user, a.held)
 }
 
+// User returns the user of the account.
+func (a *Account) User() string {
+	a.ledger.mu.Lock()
+	defer a.ledger.mu.Unlock()
+	return a.user
+}
+
 // Close takes the amount out of the ledger. a may be nil.
 func (a *Account) Close() {
 	if a != nil {
@@ -194,3 +214,6 @@ func (a *Account) Check(n int64) error {
 	a.ledger.mu.Unlock()
 	return a.ledger.guard.report(r)
 }
+
+// Fits is Ledger.Fits for the account's user.
+func (a *Account) Fits(n int64) bool { return a.ledger.Fits(a.User(), n) }

@@ -2,7 +2,8 @@
 //
 // Each limit holds for all users together. One user may have five sixths of what the other users
 // leave, so there is always room for another. A limit refuses only growth: data beyond it opens,
-// works and can be deleted. See docs/internals/adr/0027-bounds.md.
+// works and can be deleted. Where old things can safely go, an Evictor makes room first. See
+// docs/internals/adr/0027-bounds.md.
 //
 // The cost of regular expressions from clients is limited here too (pattern.go).
 package bounds
@@ -145,7 +146,7 @@ var table = [end]Bound{
 	},
 	Offsets: {
 		Name: "groups and their offsets", Scope: inShard, All: 24 * mib, Bytes: true,
-		Remedy: "Delete groups that are not needed, or commit less metadata",
+		Remedy: "Delete groups that are not needed, shorten offsets-retention, or commit less metadata",
 	},
 	Members: {
 		Name: "members of groups", Scope: inShard, All: 42 * mib, Bytes: true,
@@ -157,11 +158,11 @@ var table = [end]Bound{
 	},
 	TransactionalIDs: {
 		Name: "transactional ids", Scope: inShard, All: 24 * mib, Bytes: true,
-		Remedy: "Use the same ids again, or shorten transactional-id-expiration",
+		Remedy: "Use the same ids again, or shorten transaction.timeout.ms",
 	},
 	ProducerIDs: {
 		Name: "producer ids of partitions", Scope: atNode, All: 2_400_000,
-		Remedy: "Keep producers open, or shorten producer-id-expiration",
+		Remedy: "Keep producers open, or start fewer of them in a minute",
 	},
 	DeduplicationIDs: {
 		Name: "deduplication ids", Scope: atNode, All: 5_100_000,

@@ -5,9 +5,10 @@ import "time"
 // Tally is a ledger of a state that changes in too many ways to follow each. It adds the estimates
 // of accepted requests, and counts the state again now and then. It is not safe for concurrent use.
 type Tally struct {
-	guard *Guard
-	kind  Kind
-	count func(add func(user string, n int64))
+	guard   *Guard
+	kind    Kind
+	count   func(add func(user string, n int64))
+	evictor *Evictor // may be nil
 
 	ledger    *Ledger // nil: the state must be counted
 	countedAt time.Time
@@ -27,6 +28,16 @@ func (g *Guard) Tally(k Kind, count func(add func(user string, n int64))) *Tally
 	return &Tally{guard: g, kind: k, count: count, unwritten: map[string]int64{}}
 }
 
+// EvictBy lets Take make room before it refuses. The Tally itself takes the removed amount out of
+// its ledger, and count must omit the removed things from then on.
+func (t *Tally) EvictBy(evict EvictFunc) {
+	t.evictor = &Evictor{Evict: func(now time.Time, user string, amount int64) int64 {
+		removed := evict(now, user, amount)
+		t.ledger.Add(user, -removed)
+		return removed
+	}}
+}
+
 // Take accepts n more for a user, or returns a *Refusal. Call written when the state has the
 // change, or will never have it.
 func (t *Tally) Take(now time.Time, user string, n int64) (written func(), err error) {
@@ -39,6 +50,9 @@ func (t *Tally) Take(now time.Time, user string, n int64) (written func(), err e
 		for other, amount := range t.unwritten {
 			t.ledger.Add(other, amount)
 		}
+	}
+	if t.evictor != nil && !t.ledger.Fits(user, n) {
+		t.evictor.MakeRoom(now, t.ledger, user, n)
 	}
 	if err := t.ledger.Take(user, n); err != nil {
 		return nil, err
