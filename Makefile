@@ -201,7 +201,7 @@ $(CURDIR)/.bin/seaweedfs-$(SEAWEEDFS_VERSION)/bin/weed:
 $(CURDIR)/.bin/versitygw-$(VERSITYGW_VERSION)/versitygw:
 	GOBIN=$(@D) go install github.com/versity/versitygw/cmd/versitygw@$(VERSITYGW_VERSION)
 
-programs: build ## run Kafka Streams, Connect, MirrorMaker 2 and console tools on three nodes (PROGRAMFLAGS="flags of test/programs")
+programs: build ## run Kafka Streams, Flink, Connect, MirrorMaker 2 and console tools on three nodes (PROGRAMFLAGS="flags of test/programs")
 	$(SUITE) -tags programs -v ./test/programs $(PROGRAMFLAGS)
 
 schemas: build ## exchange Avro, Protobuf and JSON Schema with Confluent's serializers, through Apicurio on three nodes

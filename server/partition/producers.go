@@ -119,7 +119,7 @@ func sequencedBatch(h batch.Header) sequenced {
 }
 
 // producerTable is the state of all producers of a partition. It is a function of the log, except
-// that each replica forgets idle producers by itself.
+// that each replica forgets idle producers by itself: see expire and evictProducers.
 type producerTable struct {
 	producers map[int64]*producer
 	open      []openTransaction // ordered by first offset

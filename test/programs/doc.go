@@ -1,5 +1,5 @@
-// Package programs runs programs for Apache Kafka against balsa, unmodified: Kafka Streams with
-// exactly-once processing, Kafka Connect, MirrorMaker 2 and Kafka's console tools.
+// Package programs runs programs for Apache Kafka against balsa, unmodified: Kafka Streams and Flink
+// with exactly-once processing, Kafka Connect, MirrorMaker 2 and Kafka's console tools.
 // Each test also runs against Apache Kafka (-against kafka), which tells whose a failure is.
 //
 // They need Java 17, Maven and some minutes, and the build tag "programs":

@@ -78,6 +78,7 @@ func (s *suite) write(name, content string) string {
 var (
 	buildJava    = sync.OnceValues(func() (string, error) { return buildModule("programs") })
 	buildConnect = sync.OnceValues(func() (string, error) { return buildModule("connect") })
+	buildFlink   = sync.OnceValues(func() (string, error) { return buildModule("flink") })
 	// maven serialises the runs of Maven, which share its local repository.
 	maven sync.Mutex
 )
