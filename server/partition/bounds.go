@@ -19,15 +19,17 @@ func newLedgers(g *bounds.Guard) ledgers {
 
 // accounts are a partition's part of the ledgers. They belong to the user of its topic.
 type accounts struct {
-	guard     *bounds.Guard
-	ids       *bounds.Account   // the deduplication ids of a leader
-	producers *bounds.Account   // the producers that a replica knows; exact after each sweep
-	makeRoom  func(user string) // for producers
+	guard       *bounds.Guard
+	ids         *bounds.Account   // the deduplication ids of a leader
+	producers   *bounds.Account   // the producers that a replica knows; exact after each sweep
+	makeRoom    func(user string) // for producers
+	retrySweeps int64             // see Manager.retrySweeps
 }
 
 func (m *Manager) openAccounts(topic string) accounts {
 	a := accounts{
-		guard: m.Bounds, ids: m.ledgers.ids.Open(""), producers: m.ledgers.producers.Open(""), makeRoom: m.makeRoom,
+		guard: m.Bounds, ids: m.ledgers.ids.Open(""), producers: m.ledgers.producers.Open(""),
+		makeRoom: m.makeRoom, retrySweeps: m.retrySweeps(),
 	}
 	a.followACLs(topic)
 	return a
@@ -44,7 +46,7 @@ func (a accounts) followACLs(topic string) {
 func (p *Partition) countProducers() {
 	p.machine.mu.Lock()
 	defer p.machine.mu.Unlock()
-	n := len(p.machine.producers.producers)
+	n := p.machine.producers.counted(p.accounts.retrySweeps)
 	if p.life.Err() != nil {
 		n = 0
 	}

@@ -254,6 +254,7 @@ func (m *machine) Restore(snapshot []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.producers, m.covered, m.compaction, m.reclaim = s.producers, s.covered, s.compaction, s.reclaim
+	m.producers.restored = len(m.producers.producers)
 	m.p.delivery.Restore(s.shareGroups)
 	m.forgetInFlight()
 	end := m.p.plog.NextOffset()

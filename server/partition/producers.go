@@ -124,6 +124,7 @@ type producerTable struct {
 	producers map[int64]*producer
 	open      []openTransaction // ordered by first offset
 	sweeps    int64
+	restored  int // the number of producers that came from a snapshot
 }
 
 // openTransaction is a transaction whose marker has not been applied.

@@ -9,6 +9,19 @@ import (
 	"balsa/internal/timers"
 )
 
+// retrySweeps is timers.ProducerRetry in sweeps.
+func (m *Manager) retrySweeps() int64 { return int64(timers.ProducerRetry / max(m.sweepInterval(), 1)) }
+
+// counted returns the number of producers that count for the limit. A snapshot does not say how long
+// they have been idle, so most cannot be evicted for retrySweeps. Meanwhile a quarter of them do not
+// count, or a node that starts at its limit would refuse new producers.
+func (t *producerTable) counted(retrySweeps int64) int {
+	if t.sweeps > retrySweeps {
+		return len(t.producers)
+	}
+	return len(t.producers) - min(t.restored, len(t.producers))/4
+}
+
 // makeRoom evicts producers of a user that is near its limit. The caller holds no lock of a partition.
 func (m *Manager) makeRoom(user string) {
 	m.evicting.Lock()
@@ -29,7 +42,7 @@ func (m *Manager) evictProducers(_ time.Time, user string, amount int64) (remove
 	partitions := slices.DeleteFunc(m.Partitions(), func(p *Partition) bool {
 		return p.accounts.producers.User() != user
 	})
-	retrySweeps := int64(timers.ProducerRetry / m.sweepInterval())
+	retrySweeps := m.retrySweeps()
 	ranks := map[int64]int64{} // the number of producers of each rank
 	for _, p := range partitions {
 		p.machine.evict(retrySweeps, func(rank int64) bool {

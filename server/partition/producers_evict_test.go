@@ -142,3 +142,28 @@ func TestCostOfMakingRoomForProducers(t *testing.T) {
 		t.Errorf("a new producer costs %d visits, and %d with ten times the limit", small, large)
 	}
 }
+
+func TestRestartAtTheLimitRefusesNoProducer(t *testing.T) {
+	f := newFixture(t, nil)
+	next := int64(0)
+	send := func(n int) (err error) {
+		f.manager.ledgers.producers.SetLimit(32)
+		for ; n > 0 && err == nil; n-- {
+			next++
+			_, err = f.produce(records(t, next, 0, 0, "v"))
+		}
+		return err
+	}
+	f.must(send(32))
+	f.restart()
+	f.idle(sweepInterval)
+	f.must(send(8))
+	if err := send(1); !errors.Is(err, kerr.PolicyViolation) {
+		t.Errorf("beyond a quarter more: %v", err)
+	}
+	f.idle(timers.ProducerRetry + sweepInterval)
+	f.must(send(1))
+	if n := len(f.partition().Producers()); n > 32 {
+		t.Errorf("%d producers are left", n)
+	}
+}

@@ -56,6 +56,10 @@ func (l *Leader) decide(now time.Time, t *stored, req *kmsg.EndTxnRequest) (*Tra
 	version, check := int8(0), t.checkEnd
 	if req.Version >= endEpochBump {
 		version, check = versionEpochBump, t.checkEndWithBump
+	} else if req.Commit && t.Status.commits() && t.bumpedFrom(req.ProducerEpoch) {
+		// After a restart, Flink repeats its last commit with an older version. Kafka answers
+		// PRODUCER_FENCED, and Flink then reports a loss of data that has not happened.
+		check = t.checkEndWithBump
 	}
 	repeated, err := check(req.ProducerID, req.ProducerEpoch, req.Commit, l.busy(req.TransactionalID))
 	if err != nil || repeated {
@@ -99,13 +103,18 @@ func (t *stored) checkEnd(producerID int64, epoch int16, commit, busy bool) (rep
 	return false, kerr.InvalidTxnState
 }
 
+// bumpedFrom says whether the last end may have raised the epoch from this one. After an end before
+// KIP-890, the current epoch is a successor's or exists only to fence.
+func (t *stored) bumpedFrom(epoch int16) bool {
+	return t.Version >= versionEpochBump && epoch < math.MaxInt16 && t.Epoch == epoch+1
+}
+
 // checkEndWithBump checks an EndTxn request since KIP-890, where each end bumps the epoch. With the
 // current epoch the request ends a transaction, with the epoch before it repeats the last EndTxn.
 // repeated means that the transaction has already ended with the same outcome.
 func (t *stored) checkEndWithBump(producerID int64, epoch int16, commit, busy bool) (repeated bool, err *kerr.Error) {
-	// The last end bumped the epoch, or used up the epochs and replaced the producer id. If it was
-	// an end before KIP-890, the current epoch is a successor's or exists only to fence.
-	bumped := t.Version >= versionEpochBump && epoch < math.MaxInt16 && t.Epoch == epoch+1
+	// The last end bumped the epoch, or used up the epochs and replaced the producer id.
+	bumped := t.bumpedFrom(epoch)
 	replaced := t.PreviousProducerID == producerID && epoch == lastEpoch && t.Epoch == 0
 	repeats := bumped && t.Status.prepared() || (bumped || replaced) && t.Status.complete()
 	sameOutcome := t.Status.commits() == commit

@@ -76,8 +76,14 @@ func TestFlink(t *testing.T) {
 	if n := strings.Count(job.LastLines(100_000), "resuming from"); n != 2 {
 		t.Errorf("the job has resumed from %d checkpoints, want 2", n)
 	}
+	if *against != "balsa" {
+		return
+	}
+	if strings.Contains(job.LastLines(100_000), "Unable to commit") {
+		t.Error("a commit that the job has repeated after its restart is refused")
+	}
 	madeRoom := func(n *harness.Node) bool { return strings.Contains(n.LastLines(100_000), "to make room") }
-	if *against == "balsa" && !slices.ContainsFunc(s.Cluster.Nodes, madeRoom) {
+	if !slices.ContainsFunc(s.Cluster.Nodes, madeRoom) {
 		t.Error("no node has met the limit: the test proves nothing")
 	}
 }
