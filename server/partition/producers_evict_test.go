@@ -51,7 +51,8 @@ func TestEndedTransactionsMakeRoom(t *testing.T) {
 	f.wantKnown("an open transaction", open, true)
 	f.wantKnown("a producer that keeps its epoch", longLived, true)
 	f.wantKnown("the oldest transaction", first, false)
-	if again, err := f.produce(records(t, idempotent, 0, 0, "v")); err != nil || again.BaseOffset != written.BaseOffset {
+	again, err := f.produce(records(t, idempotent, 0, 0, "v"))
+	if err != nil || again.BaseOffset != written.BaseOffset {
 		t.Errorf("a retry is stored at %d, the batch at %d: %v", again.BaseOffset, written.BaseOffset, err)
 	}
 	if _, err := f.produce(transactional(t, first, 0, 0, "v")); !errors.Is(err, kerr.InvalidTxnState) {
