@@ -20,10 +20,10 @@ func newLedgers(g *bounds.Guard) ledgers {
 // accounts are a partition's part of the ledgers. They belong to the user of its topic.
 type accounts struct {
 	guard       *bounds.Guard
-	ids         *bounds.Account   // the deduplication ids of a leader
-	producers   *bounds.Account   // the producers that a replica knows; exact after each sweep
-	makeRoom    func(user string) // for producers
-	retrySweeps int64             // see Manager.retrySweeps
+	ids         *bounds.Account        // the deduplication ids of a leader
+	producers   *bounds.Account        // the producers that a replica knows; exact after each sweep
+	makeRoom    func(user string) bool // for producers
+	retrySweeps int64                  // see Manager.retrySweeps
 }
 
 func (m *Manager) openAccounts(topic string) accounts {
@@ -66,12 +66,10 @@ func (p *Partition) admitProducer(id int64, opts produceOptions) error {
 		return nil
 	}
 	account := p.accounts.producers
-	if !account.Fits(1) {
-		p.accounts.makeRoom(account.User())
+	for !account.TryAdd(1) { // other producers may take the room first
+		if !p.accounts.makeRoom(account.User()) {
+			return account.Take(1)
+		}
 	}
-	err := account.Check(1)
-	if err == nil {
-		account.Add(1)
-	}
-	return err
+	return nil
 }

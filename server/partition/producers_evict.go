@@ -22,11 +22,11 @@ func (t *producerTable) counted(retrySweeps int64) int {
 	return len(t.producers) - min(t.restored, len(t.producers))/4
 }
 
-// makeRoom evicts producers of a user that is near its limit. The caller holds no lock of a partition.
-func (m *Manager) makeRoom(user string) {
+// makeRoom is bounds.Evictor.MakeRoom for one producer. The caller holds no lock of a partition.
+func (m *Manager) makeRoom(user string) bool {
 	m.evicting.Lock()
 	defer m.evicting.Unlock()
-	m.evictor.MakeRoom(m.Now(), m.ledgers.producers, user, 1)
+	return m.evictor.MakeRoom(m.Now(), m.ledgers.producers, user, 1)
 }
 
 // makeRoomForAll follows each sweep. Followers admit no producers, so nothing else limits them.

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -167,4 +168,27 @@ func TestRestartAtTheLimitRefusesNoProducer(t *testing.T) {
 	if n := len(f.partition().Producers()); n > 32 {
 		t.Errorf("%d producers are left", n)
 	}
+}
+
+// Producers that race for the last room must all get some.
+func TestConcurrentProducersMakeRoom(t *testing.T) {
+	f := newFixture(t, nil)
+	p := f.partition()
+	f.manager.ledgers.producers.SetLimit(16)
+	f.manager.evictor.Evict = func(_ time.Time, _ string, amount int64) int64 {
+		p.accounts.producers.Add(-amount)
+		return amount
+	}
+	var senders sync.WaitGroup
+	for range 8 {
+		senders.Go(func() {
+			for id := range int64(50_000) {
+				if err := p.admitProducer(id, produceOptions{}); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	senders.Wait()
 }

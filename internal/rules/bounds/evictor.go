@@ -33,15 +33,16 @@ const (
 	evictionLogInterval = time.Hour
 )
 
-// MakeRoom calls Evict if n more would take a user near its limit.
-func (e *Evictor) MakeRoom(now time.Time, l *Ledger, user string, n int64) {
+// MakeRoom calls Evict if n more would take a user near its limit. It returns false if the user is
+// still near its limit, and nothing was removed.
+func (e *Evictor) MakeRoom(now time.Time, l *Ledger, user string, n int64) bool {
 	amount := l.surplus(user, n)
 	if amount == 0 {
-		return
+		return true
 	}
 	maps.DeleteFunc(e.short, func(_ string, at time.Time) bool { return now.Sub(at).Abs() >= evictionPause })
-	if _, paused := e.short[user]; paused {
-		return
+	if _, paused := e.short[user]; paused || l.NeverFits(user, n) {
+		return false
 	}
 	removed := e.Evict(now, user, amount)
 	if removed < amount {
@@ -50,13 +51,14 @@ func (e *Evictor) MakeRoom(now time.Time, l *Ledger, user string, n int64) {
 		}
 		e.short[user] = now
 	}
-	if removed == 0 || l.guard == nil {
-		return
+	if removed == 0 {
+		return false
 	}
-	if _, due := e.line.Due(now, evictionLogInterval); due {
+	if _, due := e.line.Due(now, evictionLogInterval); due && l.guard != nil {
 		l.guard.config.Logger.Info("the oldest idle ids are forgotten to make room",
 			"limit", l.kind.String(), "user", user, "freed", l.kind.Amount(removed))
 	}
+	return true
 }
 
 // surplus returns how much a user should give up before it gets n more.
@@ -64,7 +66,7 @@ func (l *Ledger) surplus(user string, n int64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	room := l.room(user)
-	if wanted := l.held[user] + n; n <= room && wanted > room-room/spareParts {
+	if wanted := l.held[user] + n; wanted > room-room/spareParts {
 		return wanted - (room - room/spareParts*2)
 	}
 	return 0

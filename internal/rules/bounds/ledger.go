@@ -215,5 +215,19 @@ func (a *Account) Check(n int64) error {
 	return a.ledger.guard.report(r)
 }
 
-// Fits is Ledger.Fits for the account's user.
-func (a *Account) Fits(n int64) bool { return a.ledger.Fits(a.User(), n) }
+// Take is Check, and Add if that succeeds.
+func (a *Account) Take(n int64) error { return a.ledger.guard.report(a.take(n)) }
+
+// TryAdd is Take, but reports no refusal.
+func (a *Account) TryAdd(n int64) bool { return a.take(n) == nil }
+
+func (a *Account) take(n int64) *Refusal {
+	a.ledger.mu.Lock()
+	defer a.ledger.mu.Unlock()
+	r := a.ledger.refusal(a.user, n)
+	if r == nil {
+		a.held += n
+		a.ledger.add(a.user, n)
+	}
+	return r
+}
