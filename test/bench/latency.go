@@ -31,7 +31,7 @@ func (t *trial) measureLatency(ctx context.Context) error {
 			return err
 		}
 		e := loadgen.Exchange{
-			Producers: []*kgo.Client{cl}, Consumer: consumer, Load: l.Load, Wait: t.drainTimeout,
+			Producers: []*kgo.Client{cl}, Consumers: []*kgo.Client{consumer}, Load: l.Load, Wait: t.drainTimeout,
 			Sent: loadgen.NewMeter(), Received: loadgen.NewMeter(),
 		}
 		if err := e.Run(ctx); err != nil {

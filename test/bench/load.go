@@ -65,13 +65,20 @@ func (t *trial) produceAndSync(ctx context.Context, cl *kgo.Client, l load) (sam
 	if err != nil {
 		return sent, err
 	}
+	err = t.addDirtyPages(&sent.cost)
+	return sent, err
+}
+
+// addDirtyPages writes the pages that are dirty, and adds that to cost.
+func (t *trial) addDirtyPages(cost *measure.Cost) error {
 	m, err := measure.Start(nil)
 	if err := cmp.Or(err, syncDisk(t.dir)); err != nil {
-		return sent, err
+		return err
 	}
 	_, late, err := m.Stop()
-	sent.cost.Written += late.Written
-	return sent, err
+	cost.Written += late.Written
+	cost.Writes += late.Writes
+	return err
 }
 
 // sampleOf returns the outcome of a load that has just ended.

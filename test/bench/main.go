@@ -3,10 +3,11 @@
 // alternately. It prints Markdown tables.
 //
 //	go run ./test/bench                         # throughput, spread and partitions
-//	go run ./test/bench -run all                # those three, java, curve and tails
+//	go run ./test/bench -run all                # those three, everyday, java, curve and tails
 //	go run ./test/bench -run throughput         # full speed beside the disk's limit, and replay
 //	go run ./test/bench -run spread             # single records at fixed rates
 //	go run ./test/bench -run partitions         # create 10,000 partitions, and kill all nodes
+//	go run ./test/bench -run everyday           # the load of the OpenMessaging Benchmark
 //	go run ./test/bench -run java               # with Kafka's own ProducerPerformance
 //	go run ./test/bench -run curve -chart a.svg # latency over load
 //	go run ./test/bench -run tails              # a quiet partition beside deletion, catch-up and more

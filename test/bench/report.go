@@ -19,7 +19,7 @@ type results struct {
 	warmUps   map[string][]warmth // by cluster
 	restless  int                 // trials that began before all clusters were at rest
 
-	fullSpeed, java, tails, distance, partitions table
+	fullSpeed, everyday, java, tails, distance, partitions table
 }
 
 func (r *results) add(workload, peer string, one sample) {
@@ -45,6 +45,7 @@ func (r *results) merge(other *results) {
 		}
 	}
 	r.fullSpeed.merge(&other.fullSpeed)
+	r.everyday.merge(&other.everyday)
 	r.java.merge(&other.java)
 	r.tails.merge(&other.tails)
 	r.distance.merge(&other.distance)
@@ -58,7 +59,7 @@ func (r *results) steal() (most float64) {
 			most = max(most, highestSteal(samples))
 		}
 	}
-	for _, t := range []table{r.fullSpeed, r.java, r.tails, r.distance, r.partitions} {
+	for _, t := range []table{r.fullSpeed, r.everyday, r.java, r.tails, r.distance, r.partitions} {
 		for _, figures := range t.figures {
 			most = max(most, highestSteal(figures))
 		}
@@ -78,6 +79,7 @@ func (r *results) report(out io.Writer, s *settings) {
 	r.fullSpeed.print(out, "full speed", s.peers, fmt.Sprintf(
 		"MB are 1,000,000 bytes of values. The disk's limit is the speed of each writer, with one writer for each replica.\n"+
 			"Each appends blocks of %d MiB to a new file with O_DSYNC. The ratio takes the mean of before and after.", diskBlock>>20))
+	r.everyday.print(out, "everyday load", s.peers, everydayLegend)
 	r.java.print(out, "ProducerPerformance", s.peers, fmt.Sprintf(
 		"Properties: %s; %s at full speed, %s at the fixed rate.\n"+
 			"The first third of the records warms the client up, and counts only for the processor time.\n"+

@@ -61,7 +61,7 @@ type settings struct {
 }
 
 // together are the measurements that can be combined, and togetherPeers is their default.
-var together = []string{"throughput", "spread", "partitions", "java", "curve", "tails", "latency"}
+var together = []string{"throughput", "spread", "partitions", "everyday", "java", "curve", "tails", "latency"}
 
 const togetherPeers = "balsa-3,kafka-3,kafka-3-fsync"
 

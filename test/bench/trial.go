@@ -52,6 +52,9 @@ func (s *settings) rows(pass int) []row {
 			})
 		}
 	}
+	if s.runs("everyday") {
+		add("everyday", s.passes, (*trial).measureEveryday)
+	}
 	if s.runs("latency") {
 		add("latency", s.passes, (*trial).measureLatency)
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -91,28 +90,28 @@ func ReadIO(pid int) (IO, error) {
 	return io, nil
 }
 
-// DiskWritten returns the bytes that this machine's disks have written. There is no such figure for a
-// process: its write_bytes counts a whole folio, of up to 2 MiB, for each byte that changes in it.
-func DiskWritten() (int64, error) {
+// DiskWritten returns the bytes that this machine's disks have written, and the number of their writes,
+// including flushes. There is no such figure for a process: its write_bytes counts a whole folio, of up to
+// 2 MiB, for each byte that changes in it.
+func DiskWritten() (bytes, writes int64, err error) {
 	data, err := os.ReadFile("/proc/diskstats")
 	if err != nil {
-		return 0, fmt.Errorf("bytes written by the disks: %w", err)
+		return 0, 0, fmt.Errorf("bytes written by the disks: %w", err)
 	}
-	var total int64
 	for line := range strings.Lines(string(data)) {
-		const name, sectors = 2, 9
+		const name, requests, sectors = 2, 7, 9
 		fields := strings.Fields(line)
 		// Only real disks have a device; their partitions are not listed in /sys/block.
 		if _, err := os.Stat("/sys/block/" + fields[name] + "/device"); err != nil {
 			continue
 		}
-		n, err := strconv.ParseInt(fields[sectors], 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("bytes written by the disk %s: %w", fields[name], err)
+		var n, written int64
+		if _, err := fmt.Sscan(fields[requests]+" "+fields[sectors], &n, &written); err != nil {
+			return 0, 0, fmt.Errorf("bytes written by the disk %s: %w", fields[name], err)
 		}
-		total += n * 512
+		bytes, writes = bytes+written*512, writes+n
 	}
-	return total, nil
+	return bytes, writes, nil
 }
 
 // Stopped says whether a process is stopped by SIGSTOP.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,21 +18,27 @@ const StampSize = 8
 // Exchange writes a load and reads it at the same time, so one clock measures both ends.
 type Exchange struct {
 	Producers []*kgo.Client
-	Consumer  *kgo.Client   // at the end of the topic
+	Consumers []*kgo.Client // at the end of the topic; each record goes to one of them
 	Load      Load          // without untimed records
-	Wait      time.Duration // for the consumer, after the last acknowledgement
+	Wait      time.Duration // for the consumers, after the last acknowledgement
 
 	Sent, Received *Meter
 }
 
-// Run returns when the consumer has every acknowledged record, or when the wait is over. The meters
+// Run returns when the consumers have every acknowledged record, or when the wait is over. The meters
 // tell which. When ctx ends, the load ends as in [Produce].
 func (e Exchange) Run(ctx context.Context) error {
 	reading, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	written := make(chan struct{})
-	read := make(chan error, 1)
-	go func() { read <- e.receive(reading, written) }()
+	var readers sync.WaitGroup
+	errs := make([]error, len(e.Consumers))
+	for i, consumer := range e.Consumers {
+		readers.Go(func() {
+			errs[i] = e.receive(reading, consumer, written)
+			stop()
+		})
+	}
 	err := generate(ctx, e.Producers, e.Load, e.Sent, func(r *kgo.Record, due time.Time) {
 		r.Value = slices.Clone(r.Value) // values share their bytes
 		binary.LittleEndian.PutUint64(r.Value, uint64(due.Sub(e.Received.Begin)))
@@ -42,15 +49,16 @@ func (e Exchange) Run(ctx context.Context) error {
 	}
 	giveUp := time.AfterFunc(e.Wait, stop)
 	defer giveUp.Stop()
-	return errors.Join(err, <-read)
+	readers.Wait()
+	return errors.Join(append(errs, err)...)
 }
 
 func (e Exchange) complete() bool { return e.Received.Counts().Records >= e.Sent.Counts().Records }
 
 // receive reads until ctx ends, or until the load is written and has come back.
-func (e Exchange) receive(ctx context.Context, written <-chan struct{}) error {
+func (e Exchange) receive(ctx context.Context, consumer *kgo.Client, written <-chan struct{}) error {
 	for {
-		fetches := e.Consumer.PollFetches(ctx)
+		fetches := consumer.PollFetches(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}

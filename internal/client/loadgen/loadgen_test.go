@@ -112,7 +112,8 @@ func TestInterruptedExchangeReadsWhatWasAcknowledged(t *testing.T) {
 		ctx, interrupt := context.WithTimeout(t.Context(), time.Second+time.Millisecond)
 		defer interrupt()
 		e := Exchange{
-			Producers: []*kgo.Client{client}, Consumer: client, Load: Load{Rate: 10, Sizes: []int{StampSize}}, Wait: time.Minute,
+			Producers: []*kgo.Client{client}, Consumers: []*kgo.Client{client}, Wait: time.Minute,
+			Load: Load{Rate: 10, Sizes: []int{StampSize}},
 			Sent: NewMeter(), Received: NewMeter(),
 		}
 		if err := e.Run(ctx); err != nil {

@@ -17,6 +17,7 @@ import (
 type Cost struct {
 	Server, Client time.Duration
 	Written        int64   // bytes that the machine's disks wrote
+	Writes         int64   // and the number of their writes
 	Switches       int64   // of the servers' threads, see harness.Switches
 	Steal          float64 // of the whole machine, see Ticks.StealSince
 }
@@ -41,7 +42,8 @@ func (m *Meter) Stop() (time.Duration, Cost, error) {
 	now, err := soFar(m.pids)
 	return took, Cost{
 		Server: now.Server - m.before.Server, Client: now.Client - m.before.Client, Written: now.Written - m.before.Written,
-		Switches: now.Switches - m.before.Switches, Steal: ReadTicks().StealSince(m.ticks),
+		Writes: now.Writes - m.before.Writes, Switches: now.Switches - m.before.Switches,
+		Steal: ReadTicks().StealSince(m.ticks),
 	}, err
 }
 
@@ -54,7 +56,7 @@ func soFar(pids []int) (Cost, error) {
 	if c.Switches, err = harness.Switches(pids...); err != nil {
 		return c, err
 	}
-	if c.Written, err = harness.DiskWritten(); err != nil {
+	if c.Written, c.Writes, err = harness.DiskWritten(); err != nil {
 		return c, err
 	}
 	var u syscall.Rusage

@@ -5,6 +5,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/client/loadgen"
 )
@@ -38,7 +40,10 @@ func (c *endToEndCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer closeAll(clients)
 	return c.measure(ctx, std, "end-to-end", c.settings(), c.Rate, func(received *loadgen.Meter) error {
 		sent := loadgen.NewMeter()
-		exchange := loadgen.Exchange{Producers: clients, Consumer: consumer, Load: c.load(&c.loadFlags), Wait: c.Timeout, Sent: sent, Received: received}
+		exchange := loadgen.Exchange{
+			Producers: clients, Consumers: []*kgo.Client{consumer}, Load: c.load(&c.loadFlags), Wait: c.Timeout,
+			Sent: sent, Received: received,
+		}
 		if err := exchange.Run(ctx); err != nil {
 			return err
 		}
