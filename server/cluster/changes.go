@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"weak"
 
 	"balsa/internal/distinct"
 )
@@ -40,9 +39,14 @@ func ChangedTopics(before, after *Image) []TopicChange {
 			changes = append(changes, TopicChange{old, now})
 		}
 	}
-	if touched, known := after.touchedSince(before); known {
-		for _, id := range touched {
-			add(id)
+	if entries, known := after.entriesSince(before); known {
+		seen := distinct.Set[TopicID]{}
+		for _, entry := range entries {
+			for _, id := range entry.topics {
+				if seen.Add(id) {
+					add(id)
+				}
+			}
 		}
 		return changes
 	}
@@ -60,71 +64,39 @@ func ChangedTopics(before, after *Image) []TopicChange {
 	return changes
 }
 
-// history tells which topics the last entries may have changed, one entry after another. It keeps no
-// earlier image in memory.
-type history struct {
-	from   weak.Pointer[Image]
-	topics []TopicID
-	before *history // nil: unknown
-	length int      // in entries, from here back
-}
-
-const (
-	// maxHistory bounds the length. Readers of the image are rarely more than a few entries behind.
-	maxHistory = 32
-	// maxTouched bounds the topics of one entry. For more, comparing all topics costs little more.
-	maxTouched = 1000
-)
-
-// next returns the history of the image that records make from img.
-func (img *Image) next(records []Record) *history {
-	h := &history{from: weak.Make(img), length: 1}
-	for _, r := range records {
-		switch r := r.(type) {
-		case TopicCreated:
-			h.topics = append(h.topics, r.Topic.ID)
-		case TopicDeleted:
-			h.topics = append(h.topics, r.ID)
-		case PartitionsAdded:
-			h.topics = append(h.topics, r.Topic)
-		case PartitionChanged:
-			h.topics = append(h.topics, r.Topic)
-		case ConfigChanged:
-			if r.Scope == ScopeTopic {
-				h.topics = append(h.topics, r.Topic)
-			}
+// ChangedNames returns the names under which something may differ between two images: a topic, the
+// configs or owners of a group, or the declaration or the consumers of a queue.
+//
+// If after was made from before by a few entries, known is true. Then names has only what these entries
+// have touched, including things that came and went. Otherwise it has all names of both images.
+func ChangedNames(before, after *Image) (names []string, known bool) {
+	seen := distinct.Set[string]{}
+	add := func(name string) {
+		if seen.Add(name) {
+			names = append(names, name)
 		}
 	}
-	if len(h.topics) > maxTouched {
-		return nil
-	}
-	if img.last != nil && img.last.length < maxHistory {
-		h.before, h.length = img.last, img.last.length+1
-	}
-	return h
-}
-
-// touchedSince returns the topics that may differ from an earlier image, in the order of their
-// first changes. known is false if img was not made from that image, or by too many entries.
-func (img *Image) touchedSince(before *Image) (touched []TopicID, known bool) {
-	var newestFirst []TopicID
-	from := weak.Make(before)
-	for h := img.last; h != nil; h = h.before {
-		for _, id := range slices.Backward(h.topics) {
-			newestFirst = append(newestFirst, id)
+	entries, known := after.entriesSince(before)
+	for _, entry := range entries {
+		for _, name := range entry.names {
+			add(name)
 		}
-		if h.from != from {
-			continue
-		}
-		seen := distinct.Set[TopicID]{}
-		for _, id := range slices.Backward(newestFirst) {
-			if seen.Add(id) {
-				touched = append(touched, id)
-			}
-		}
-		return touched, true
 	}
-	return nil, img == before
+	if known {
+		return names, true
+	}
+	for _, img := range []*Image{before, after} {
+		for name := range img.TopicsByName {
+			add(name)
+		}
+		for group := range img.GroupConfigs {
+			add(group)
+		}
+		for group := range img.Owners {
+			add(group)
+		}
+	}
+	return names, false
 }
 
 // SameBrokerConfigs reports whether all dynamic broker configs are equal in both images. If not,

@@ -39,8 +39,8 @@ func TestChangedTopics(t *testing.T) {
 	if want := []string{"+created", "-deleted", "changed"}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
-	if touched, known := after.touchedSince(before); !known || len(touched) != 3 {
-		t.Errorf("it looks at %d topics, want the 3 that changed", len(touched))
+	if entries, known := after.entriesSince(before); !known || len(entries[0].topics) != 3 {
+		t.Errorf("it looks at %v, want the 3 topics that changed", entries)
 	}
 	if copied := *after; len(ChangedTopics(before, &copied)) != 3 {
 		t.Error("a copy of an image differs from it")
@@ -73,7 +73,7 @@ func TestOrderOfChangedTopics(t *testing.T) {
 func TestLoadsFollowTheChanges(t *testing.T) {
 	d, img := &Decider{}, NewImage()
 	for i := range uint64(3 * maxHistory) {
-		topic := Topic{ID: TopicID{byte(i), 1}, Name: string(rune('a' + i)), Partitions: []Partition{{Replicas: []raft.NodeID{1, 2}}}}
+		topic := Topic{ID: TopicID{byte(i), 1, byte(i >> 8)}, Name: string(rune('a' + i)), Partitions: []Partition{{Replicas: []raft.NodeID{1, 2}}}}
 		img = img.Apply(i+1, []Record{TopicCreated{topic}})
 		if i%2 == 1 {
 			img = img.Apply(i+1, []Record{TopicDeleted{topic.ID}})

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"iter"
 	"math"
 	"regexp"
 	"strconv"
@@ -36,6 +37,18 @@ func (img *Image) ShareFilter(group, topic string) string {
 		return ""
 	}
 	return configs[ShareFilterPrefix+topic]
+}
+
+// Subscriptions yields the names of the other topics for which the group of a queue has a filter, in no
+// order. They need not exist.
+func (img *Image) Subscriptions(queue string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for config := range img.GroupConfigs[queue] {
+			if name, filters := strings.CutPrefix(config, ShareFilterPrefix); filters && name != queue && !yield(name) {
+				return
+			}
+		}
+	}
 }
 
 // ConfigDeadLetterTopic is the config of a group that names its dead-letter topic.

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"math"
-	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -155,16 +154,24 @@ func (u *usage) follow(img *Image) {
 		u.addTopic(c.Before, -1)
 		u.addTopic(c.After, 1)
 	}
-	eachChange(u.image.GroupConfigs, img.GroupConfigs, func(group string, configs map[string]string, sign int64) {
-		user := u.userOf(kmsg.ACLResourceTypeGroup, group)
-		for kind, n := range groupAmounts(group, configs) {
-			u.ledgers[kind].Add(user, sign*n)
-		}
-	})
-	eachChange(u.image.Owners, img.Owners, func(group string, owners map[owner.Key]owner.Owner, sign int64) {
-		u.ledgers[bounds.Owners].Add(u.userOf(kmsg.ACLResourceTypeGroup, group), sign*ownersBytes(group, owners))
-	})
+	names, _ := ChangedNames(u.image, img)
+	for _, group := range names {
+		u.addGroup(u.image, group, -1)
+		u.addGroup(img, group, 1)
+	}
 	u.image = img
+}
+
+func (u *usage) addGroup(img *Image, group string, sign int64) {
+	configs, owners := img.GroupConfigs[group], img.Owners[group]
+	if len(configs)+len(owners) == 0 {
+		return
+	}
+	user := u.userOf(kmsg.ACLResourceTypeGroup, group)
+	for kind, n := range groupAmounts(group, configs) {
+		u.ledgers[kind].Add(user, sign*n)
+	}
+	u.ledgers[bounds.Owners].Add(user, sign*ownersBytes(group, owners))
 }
 
 func (u *usage) addTopic(t *Topic, sign int64) {
@@ -206,23 +213,4 @@ func replicasOn(partitions []Partition) map[raft.NodeID]int64 {
 		}
 	}
 	return on
-}
-
-// eachChange visits the inner maps that two images do not share: the old ones with the sign -1, and
-// the new ones with 1.
-func eachChange[K comparable, V any](before, after map[string]map[K]V, visit func(string, map[K]V, int64)) {
-	same := func(a, b any) bool { return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer() }
-	if same(before, after) {
-		return
-	}
-	for name, old := range before {
-		if !same(old, after[name]) {
-			visit(name, old, -1)
-		}
-	}
-	for name, next := range after {
-		if !same(before[name], next) {
-			visit(name, next, 1)
-		}
-	}
 }

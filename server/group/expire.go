@@ -103,7 +103,13 @@ func (l *Leader) DeleteOrphans(_ time.Time) {
 		return
 	}
 	topics := l.env.Topics()
-	for _, g := range sorted(l.shares) {
+	orphaned := map[string]*shareGroup{} // each deleted topic comes here, so only these are sorted
+	for id, g := range l.shares {
+		if g.hasOrphans(topics) {
+			orphaned[id] = g
+		}
+	}
+	for _, g := range sorted(orphaned) {
 		l.deleteOrphanedShares(g, topics)
 	}
 	for id, s := range sorted(l.state.groups) {

@@ -169,6 +169,18 @@ func (g *shareGroup) topics() []topicID {
 	return sortedTopics(all)
 }
 
+// hasOrphans reports whether the group has a share partition of a topic that does not exist.
+func (g *shareGroup) hasOrphans(topics Topics) bool {
+	for _, partitions := range g.partitions {
+		for topic := range partitions {
+			if _, _, ok := topics.ByID(topic); !ok {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // deleteOrphanedShares removes the share partitions of deleted topics from the group's state. The
 // partitions' logs, which held them, are gone.
 func (l *Leader) deleteOrphanedShares(g *shareGroup, topics Topics) {

@@ -1,30 +1,47 @@
 package partition
 
 import (
-	"reflect"
-
 	"balsa/internal/keylimit"
+	"balsa/raft"
 	"balsa/server/cluster"
 )
 
 // wakeResumed wakes the waiting fetches of the groups whose pause or reservation may have ended between
-// two images. They would otherwise wait for the next record, the next sweep or their timeout.
-func (m *Manager) wakeResumed(before, after *cluster.Image) {
-	if before.Routing != after.Routing {
-		for _, p := range m.Partitions() {
-			p.delivery.WakeUnreserved()
+// two images. They would otherwise wait for the next record, the next sweep or their timeout. It returns
+// the number of partitions that it looked at.
+func (m *Manager) wakeResumed(before, after *cluster.Image) (looked int) {
+	groups, _ := cluster.ChangedNames(before, after)
+	for _, group := range groups {
+		if before.Routing != after.Routing {
+			for _, p := range m.readByConsumers(after, group) {
+				p.delivery.WakeUnreserved()
+				looked++
+			}
 		}
-	}
-	if sameMap(before.GroupConfigs, after.GroupConfigs) {
-		return
-	}
-	for group, configs := range before.GroupConfigs {
-		if now := after.GroupConfigs[group]; !sameMap(configs, now) && changesPause(configs, now) {
-			for _, p := range m.Partitions() {
+		if changesPause(before.GroupConfigs[group], after.GroupConfigs[group]) {
+			for _, p := range m.Partitions() { // the metadata does not say which topics a group reads
 				p.delivery.WakeGroup(group)
+				looked++
 			}
 		}
 	}
+	return looked
+}
+
+// readByConsumers returns the local replicas of a queue and of its subscriptions.
+func (m *Manager) readByConsumers(image *cluster.Image, queue string) (local []*Partition) {
+	topics := []*cluster.Topic{image.TopicsByName[queue]}
+	for name := range image.Subscriptions(queue) {
+		topics = append(topics, image.TopicsByName[name])
+	}
+	for _, t := range topics {
+		for n := 0; t != nil && n < len(t.Partitions); n++ {
+			if r := m.lookup(raft.GroupID{Topic: t.ID, Partition: int32(n)}); r != nil && r.partition != nil {
+				local = append(local, r.partition)
+			}
+		}
+	}
+	return local
 }
 
 // changesPause says whether a pause among the configs of a group was changed or removed.
@@ -35,9 +52,4 @@ func changesPause(before, after map[string]string) bool {
 		}
 	}
 	return false
-}
-
-// sameMap says whether two images share a map, as they do if it has not changed.
-func sameMap[V any](a, b map[string]V) bool {
-	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
 }

@@ -42,7 +42,7 @@ func (m *Manager) follow(image *cluster.Image) (looked int) {
 		return 0 // an older image must not remove replicas that a newer one assigned
 	}
 	m.image.Store(image)
-	m.wakeResumed(before, image)
+	looked = m.wakeResumed(before, image)
 	m.cleaner.configure(m.Resolver.CleanerConfig(image))
 	changes := cluster.ChangedTopics(before, image)
 	m.removeUnassigned(image, changes)

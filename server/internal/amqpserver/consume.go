@@ -153,6 +153,7 @@ func (ch *channel) unregister(consumers ...*consumer) {
 	defer s.mu.Unlock()
 	for _, sub := range consumers {
 		delete(s.consumers, sub.entry.ID.Number)
+		s.left.Add(sub.queue.Topic())
 	}
 }
 

@@ -32,10 +32,10 @@ const (
 
 // expiry has the controller's times. Safe for concurrent use.
 type expiry struct {
-	mu       sync.Mutex // guards the fields below
-	topology routing.Topology
-	queues   map[string]*expiring // by topic; those of topology that can expire
-	ran      time.Time            // when a round last ran
+	mu     sync.Mutex           // guards the fields below
+	image  *cluster.Image       // nil: this node is not the controller
+	queues map[string]*expiring // by topic; those of image that can expire
+	ran    time.Time            // when a round last ran
 }
 
 // expiring is a queue that can expire.
@@ -96,11 +96,10 @@ func (e *expiry) due(image *cluster.Image, controls bool, now time.Time) (due []
 	defer e.mu.Unlock()
 	paused := now.Sub(e.ran) > maxExpiryGap // then no client has reached this node
 	if e.ran = now; !controls {
-		e.topology, e.queues = routing.Topology{}, nil
+		e.image, e.queues = nil, nil
+		return nil
 	}
-	if controls && e.topology != image.Routing {
-		e.follow(image, now)
-	}
+	e.follow(image, now)
 	for topic, q := range e.queues {
 		if image.Routing.InUse(topic) {
 			q.noteUse(now)
@@ -115,14 +114,18 @@ func (e *expiry) due(image *cluster.Image, controls bool, now time.Time) (due []
 
 // follow collects the queues that can expire. The caller holds e.mu.
 func (e *expiry) follow(image *cluster.Image, now time.Time) {
-	before := e.queues
-	e.topology, e.queues = image.Routing, map[string]*expiring{}
-	for entry := range image.Routing.Queues() {
-		if entry.Expires() == 0 && !entry.Spared {
+	if e.image == nil {
+		e.image, e.queues = cluster.NewImage(), map[string]*expiring{}
+	}
+	changed, _ := cluster.ChangedNames(e.image, image)
+	e.image = image
+	for _, topic := range changed {
+		entry := image.Routing.Queue(topic)
+		if entry == nil || entry.Expires() == 0 && !entry.Spared {
+			delete(e.queues, topic)
 			continue
 		}
-		t := image.TopicsByName[entry.Name.Topic()] // a declaration comes and goes with its topic
-		q := before[t.Name]
+		t, q := image.TopicsByName[topic], e.queues[topic] // a declaration comes and goes with its topic
 		if q == nil || q.topic != t.ID || q.entry.Used != entry.Used || lifetime(q.entry) != lifetime(entry) {
 			q = &expiring{topic: t.ID, since: now}
 		}

@@ -34,7 +34,9 @@ func newExpiryWorld(arguments amqp.Table) *expiryWorld {
 }
 
 func (w *expiryWorld) put(e routing.Entry) {
-	w.image.Routing = w.image.Routing.Apply(routing.Change{Entry: e})
+	next := *w.image
+	next.Routing = next.Routing.Apply(routing.Change{Entry: e})
+	w.image = &next
 }
 
 // round returns the queues that were due, and whether one is being deleted.

@@ -29,7 +29,10 @@ type reader struct {
 	timeout  time.Duration // of the consumer's own argument; 0: as the queue says
 
 	sessions []*push.Session
-	rules    deliveryRules
+	// subscribes says that the queue had subscriptions when open last ran. Then the sessions also depend on
+	// other topics, and on ACLs.
+	subscribes bool
+	rules      deliveryRules
 }
 
 // deliveryRules are the settings of a queue in one version of the metadata.
@@ -50,10 +53,9 @@ func (r *reader) currentRules() deliveryRules {
 
 // topicsOf returns a queue's own topic, and the topics of its subscriptions for which the client has a right.
 func (c *conn) topicsOf(image *cluster.Image, own string, right kmsg.ACLOperation) (all []*cluster.Topic) {
-	for config := range image.GroupConfigs[own] {
-		name, filters := strings.CutPrefix(config, cluster.ShareFilterPrefix)
-		if t := image.TopicsByName[name]; filters && t != nil && name != own &&
-			c.server.Rights(c.caller).May(right, kmsg.ACLResourceTypeTopic, name) {
+	for name := range image.Subscriptions(own) {
+		t := image.TopicsByName[name]
+		if t != nil && c.server.Rights(c.caller).May(right, kmsg.ACLResourceTypeTopic, name) {
 			all = append(all, t)
 		}
 	}
@@ -66,6 +68,7 @@ func (c *conn) topicsOf(image *cluster.Image, own string, right kmsg.ACLOperatio
 func (r *reader) open(image *cluster.Image, to push.Consumer) *amqp.Error {
 	c := r.channel.conn
 	topics := c.topicsOf(image, r.queue.Topic(), kmsg.ACLOperationRead)
+	r.subscribes = slices.Collect(image.Subscriptions(r.queue.Topic())) != nil
 	opened := make([]int, len(topics))
 	r.sessions = slices.DeleteFunc(r.sessions, func(s *push.Session) bool {
 		i := slices.IndexFunc(topics, func(t *cluster.Topic) bool { return t.ID == s.Topic.ID })

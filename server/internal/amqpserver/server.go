@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
+	"balsa/internal/distinct"
 	"balsa/internal/netio"
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/routing"
@@ -112,7 +113,8 @@ type Server struct {
 	evicted    time.Time // when evictStalled last looked
 	conns      map[uint64]*conn
 	consumers  map[uint64]*conn
-	requesters map[string]*channel // by their address for direct replies
+	left       distinct.Set[string] // see takeLeft
+	requesters map[string]*channel  // by their address for direct replies
 }
 
 // New returns a Server. Every node runs one, even without a listener, because the controller
@@ -123,7 +125,8 @@ func New(c Config) *Server {
 		inbound:  c.Bounds.Ledger(bounds.AMQPMessages),
 		outbound: c.Bounds.Ledger(bounds.AMQPMessages),
 		channels: c.Bounds.Ledger(bounds.AMQPChannels),
-		conns:    map[uint64]*conn{}, consumers: map[uint64]*conn{}, requesters: map[string]*channel{},
+		conns:    map[uint64]*conn{}, consumers: map[uint64]*conn{},
+		left: distinct.Set[string]{}, requesters: map[string]*channel{},
 	}
 	s.inflating = make(chan struct{}, runtime.GOMAXPROCS(0))
 	s.life, s.end = context.WithCancel(context.Background())

@@ -1,28 +1,63 @@
 package amqpserver
 
-import "balsa/internal/rules/routing"
+import (
+	"balsa/internal/distinct"
+	"balsa/internal/rules/routing"
+	"balsa/server/cluster"
+)
 
-// sweepLists has the entries that a sweep looks at. They are collected once for each topology, so an
-// ordinary queue costs an idle node nothing.
+// sweepLists has the entries that a sweep looks at. It follows the changes of the metadata, so its work does
+// not grow with the number of queues.
 type sweepLists struct {
-	of        routing.Topology
-	temporary []*routing.Queue // exclusive
-	consumers []*routing.Consumer
-	processes map[routing.Process]bool // that have one of them
+	of *cluster.Image
+	// queues has the topics on which each process holds something: the queue itself, or a consumer.
+	queues map[routing.Process]distinct.Set[string]
+	// exclusive has the exclusive queues of this process, by topic.
+	exclusive map[string]*routing.Queue
 }
 
-func (l *sweepLists) in(t routing.Topology) *sweepLists {
-	if l.of == t {
-		return l
+// follow brings the lists up to date, and returns the topics that may have changed.
+func (l *sweepLists) follow(image *cluster.Image, own routing.Process) (changed []string) {
+	if l.of == nil {
+		l.of = cluster.NewImage()
+		l.queues, l.exclusive = map[routing.Process]distinct.Set[string]{}, map[string]*routing.Queue{}
 	}
-	*l = sweepLists{of: t, processes: map[routing.Process]bool{}}
-	for q := range t.Queues() {
-		if q.IsExclusive() {
-			l.temporary, l.processes[q.Exclusive.Process] = append(l.temporary, q), true
+	changed, _ = cluster.ChangedNames(l.of, image)
+	for _, topic := range changed {
+		for _, e := range heldOn(l.of.Routing, topic) {
+			if delete(l.queues[e.holder.Process], topic); len(l.queues[e.holder.Process]) == 0 {
+				delete(l.queues, e.holder.Process)
+			}
+		}
+		for _, e := range heldOn(image.Routing, topic) {
+			if l.queues[e.holder.Process] == nil {
+				l.queues[e.holder.Process] = distinct.Set[string]{}
+			}
+			l.queues[e.holder.Process].Add(topic)
+		}
+		if q := image.Routing.Queue(topic); q.IsExclusive() && q.Exclusive.Process == own {
+			l.exclusive[topic] = q
+		} else {
+			delete(l.exclusive, topic)
 		}
 	}
-	for c := range t.Consumers() {
-		l.consumers, l.processes[c.ID.Process] = append(l.consumers, c), true
+	l.of = image
+	return changed
+}
+
+// heldEntry is an exclusive queue or a consumer.
+type heldEntry struct {
+	holder  routing.Holder
+	removal routing.Operation
+}
+
+// heldOn returns the entries of a queue that end with their holders.
+func heldOn(t routing.Topology, topic string) (entries []heldEntry) {
+	if q := t.Queue(topic); q.IsExclusive() {
+		entries = append(entries, heldEntry{q.Exclusive, routing.Operation{Verb: routing.Expire, Entry: q}})
 	}
-	return l
+	for c := range t.ConsumersOf(topic) {
+		entries = append(entries, heldEntry{c.ID, routing.Operation{Verb: routing.Lose, Entry: c}})
+	}
+	return entries
 }

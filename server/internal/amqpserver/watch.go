@@ -2,15 +2,17 @@ package amqpserver
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
+	"balsa/server/cluster"
 )
 
 const (
-	// followPause lets changes of the metadata gather, because each pass visits all consumers. After a long
+	// followPause lets changes of the metadata gather, because each pass locks all connections. After a long
 	// pass, the pause is followRest times as long as the pass.
 	followPause = 20 * time.Millisecond
 	followRest  = 20
@@ -27,17 +29,21 @@ func (s *Server) Run(ctx context.Context) {
 	defer running.Wait()
 	running.Go(func() { timers.Every(ctx, contactInterval, func() { s.checkContact(ctx) }) })
 	running.Go(func() {
-		sweeper := sweeper{alive: s.Alive, ended: s.Push.Ended, own: s.Process, holds: s.holds, hasLeader: s.HasLeader}
+		sweeper := sweeper{
+			own: s.Process, holds: s.holds, left: s.takeLeft,
+			alive: s.Alive, ended: s.Push.Ended, hasLeader: s.HasLeader,
+		}
 		timers.Every(ctx, sweepInterval, func() { s.sweep(&sweeper) })
 	})
 	running.Go(func() { s.expireQueues(ctx) })
-	for ctx.Err() == nil {
-		_, changed := s.Machine.Watch()
+	for before := cluster.NewImage(); ctx.Err() == nil; {
+		image, changed := s.Machine.Watch()
 		begun := time.Now()
-		wasAway := s.mayBeSwept()
+		touched, wasAway := touchedBetween(before, image), s.mayBeSwept()
 		for _, c := range s.allConns() {
-			c.follow(wasAway)
+			c.follow(touched, wasAway)
 		}
+		before = image
 		timers.Sleep(ctx, max(followPause, followRest*time.Since(begun)))
 		select {
 		case <-changed:
@@ -61,12 +67,28 @@ func (s *Server) awaitTopology(ctx context.Context) bool {
 	}
 }
 
-// follow brings a connection up to date with the metadata.
-func (c *conn) follow(wasAway bool) {
+// touchedBetween returns a function that says whether a queue may have changed between two images.
+func touchedBetween(before, after *cluster.Image) func(topic string) bool {
+	names, known := cluster.ChangedNames(before, after)
+	if !known {
+		return func(string) bool { return true }
+	}
+	slices.Sort(names)
+	return func(topic string) bool {
+		_, found := slices.BinarySearch(names, topic)
+		return found
+	}
+}
+
+// follow brings a connection up to date with the metadata of the touched queues.
+func (c *conn) follow(touched func(topic string) bool, wasAway bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	image := c.server.Machine.Image() // under the lock, so that it has the connection's latest changes
 	for topic := range c.exclusive {
+		if !touched(topic) {
+			continue
+		}
 		if q := image.Routing.Queue(topic); q == nil || q.Exclusive != c.id {
 			if delete(c.exclusive, topic); wasAway {
 				c.failLocked(errTakenForDead, 0)
@@ -75,7 +97,9 @@ func (c *conn) follow(wasAway bool) {
 	}
 	for _, ch := range c.channels {
 		for _, sub := range ch.consumers {
-			sub.follow(image, wasAway)
+			if sub.subscribes || touched(sub.queue.Topic()) {
+				sub.follow(image, wasAway)
+			}
 		}
 		ch.checkAcks()
 	}

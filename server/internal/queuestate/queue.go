@@ -3,7 +3,6 @@ package queuestate
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"balsa/internal/rules/routing"
 	"balsa/raft"
@@ -62,10 +61,8 @@ func (s *Service) appendQuestions(all []question, image *cluster.Image, own *clu
 		return all
 	}
 	add(own, question{group: own.Name, orOthers: true})
-	for config := range image.GroupConfigs[own.Name] {
-		name, subscribes := strings.CutPrefix(config, cluster.ShareFilterPrefix)
-		t := image.TopicsByName[name]
-		if subscribes && t != nil && name != own.Name && routing.SeesTopic(o.Rights, name) {
+	for name := range image.Subscriptions(own.Name) {
+		if t := image.TopicsByName[name]; t != nil && routing.SeesTopic(o.Rights, name) {
 			add(t, question{group: own.Name})
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -82,7 +81,9 @@ const (
 )
 
 // New returns a Scheduler. Start Run as well.
-func New(c Config) *Scheduler { return &Scheduler{config: c, image: cluster.NewImage()} }
+func New(c Config) *Scheduler {
+	return &Scheduler{config: c, image: cluster.NewImage(), queues: map[string]*queue{}}
+}
 
 // Run sends ticks until ctx ends. Call it when the node's metadata is current: an old image may have
 // schedules that were deleted. Without local schedules, it wakes only when the metadata changes.
@@ -137,18 +138,13 @@ func (s *Scheduler) follow(image *cluster.Image) {
 	if image == s.image {
 		return
 	}
-	if !sameMap(image.GroupConfigs, s.image.GroupConfigs) {
-		queues := map[string]*queue{}
-		for name, configs := range image.GroupConfigs {
-			q := s.queues[name]
-			if !sameMap(configs, s.image.GroupConfigs[name]) {
-				q = readQueue(name, configs, q)
-			}
-			if q != nil {
-				queues[name] = q
-			}
+	names, _ := cluster.ChangedNames(s.image, image)
+	for _, name := range names {
+		if q := readQueue(name, image.GroupConfigs[name], s.queues[name]); q != nil {
+			s.queues[name] = q
+		} else {
+			delete(s.queues, name)
 		}
-		s.queues = queues
 	}
 	s.image, s.local = image, map[cluster.TopicPartition][]*entry{}
 	for name, q := range s.queues {
@@ -164,11 +160,6 @@ func (s *Scheduler) follow(image *cluster.Image) {
 		}
 	}
 	s.counters.local.Store(new(s.local))
-}
-
-// sameMap says whether two images share a map. Then its content is the same.
-func sameMap[V any](a, b map[string]V) bool {
-	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
 }
 
 // readQueue returns the schedules among the configs of a group, or nil if there are none. A schedule
