@@ -60,15 +60,20 @@ func (h *heartbeats) add(b beat) {
 	h.led[part] = append(h.led[part], b)
 }
 
-// take returns the heartbeats for the next frame.
-func (h *heartbeats) take() []beat {
+// take returns the heartbeats for the next frame, in a list from beatLists.
+func (h *heartbeats) take() *[]beat {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.next = (h.next + 1) % beatParts
 	led := slices.DeleteFunc(h.led[h.next], beat.over)
 	h.led[h.next] = led
-	// A leader whose disk hangs is silent, so that its followers elect another.
-	return slices.DeleteFunc(slices.Clone(led), func(b beat) bool { return b.group.disk.stalled() })
+	due := beatLists.get()
+	for _, b := range led {
+		if !b.group.disk.stalled() { // a leader whose disk hangs is silent, so that its followers elect another
+			*due = append(*due, b)
+		}
+	}
+	return due
 }
 
 // over reports whether the heartbeat is no longer needed.
@@ -140,7 +145,10 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 		}
 		if pause <= 0 { // without heartbeats, the empty frame shows whether the node is alive
 			due := h.take()
-			wg.Go(func() { h.exchange(ctx, s, due) })
+			wg.Go(func() {
+				defer beatLists.put(due)
+				h.exchange(ctx, s, *due)
+			})
 			if h.lastAnswer.longAgo(beatParts * timing.frameEvery()) {
 				wg.Go(func() { h.probe(ctx, s) })
 			}
@@ -186,13 +194,13 @@ func beatFields(f *wire.Fields, group *GroupID, term *uint64) {
 
 // exchange sends one frame and notes which followers answered.
 func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
-	body := wire.Encoder{B: make([]byte, 0, len(due)*beatLen)}
+	body := wire.Encoder{B: h.peer.host.pool.Get(len(due) * beatLen)[:0]}
 	for _, b := range due {
 		beatFields(body.Fields(), &b.group.group, &b.term)
 	}
 	sent := time.Now()
 	answer, err := s.conns[classControl].request(ctx, frameHeartbeats, body.B, nil)
-	if err != nil {
+	if h.peer.host.pool.Put(body.B); err != nil {
 		return
 	}
 	h.lastAnswer.set()
@@ -236,7 +244,10 @@ func (h *heartbeats) silenceOf(accepted time.Time) time.Duration {
 // When beatGrace is over, the remaining ones count as not answering.
 func (in *inbound) heartbeats(f frame) {
 	n := len(f.body) / beatLen
-	answers := make([]beatAnswer, n)
+	list := answerLists.get()
+	defer answerLists.put(list)
+	*list = append(*list, make([]beatAnswer, n)...)
+	answers := *list
 	now := time.Now()
 	d := wire.Decoder{B: f.body}
 	for i := range answers {
@@ -256,7 +267,7 @@ func (in *inbound) heartbeats(f frame) {
 		a.later = make(chan hraft.RPCResponse, 1)
 		g.trans.heartbeat(in.caller.from, term, a.later)
 	}
-	body := wire.Encoder{B: make([]byte, 0, 1+n*(1+appendResponseLen))}
+	body := wire.Encoder{B: in.host.pool.Get(1 + n*(1+appendResponseLen))[:0]}
 	status := in.host.status()
 	status.draining = status.draining || in.host.declines.Load() && !in.caller.offersRoster
 	status.Fields(body.Fields())
@@ -277,6 +288,7 @@ func (in *inbound) heartbeats(f frame) {
 		}
 	}
 	in.respond(f, body.B, nil)
+	in.host.pool.Put(body.B)
 }
 
 // beatAnswer is the answer to one heartbeat of a frame.

@@ -100,6 +100,7 @@ type Host struct {
 
 	mu       sync.Mutex // guards the fields below
 	groups   map[GroupID]*Group
+	listed   []*Group // see openGroups; nil after a change of groups
 	awaited  map[GroupID]*awaitedGroup
 	linked   chan struct{} // closed and replaced when a link to a peer comes up
 	peers    map[NodeID]*peer

@@ -20,11 +20,15 @@ func (h *Host) lookup(id GroupID) *Group {
 	return h.groups[id]
 }
 
-// openGroups returns all open groups, including that of the metadata.
+// openGroups returns all open groups, including that of the metadata. Callers share the slice, and must not
+// change it.
 func (h *Host) openGroups() []*Group {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.AppendSeq(make([]*Group, 0, len(h.groups)), maps.Values(h.groups))
+	if h.listed == nil {
+		h.listed = slices.AppendSeq(make([]*Group, 0, len(h.groups)), maps.Values(h.groups))
+	}
+	return h.listed
 }
 
 // awaitGroup returns a group, and waits up to timeout for it to open.
@@ -74,7 +78,7 @@ func (h *Host) register(g *Group) error {
 		return fmt.Errorf("raft group %s is already open", g.id)
 	}
 	g.opened = time.Now()
-	h.groups[g.id] = g
+	h.groups[g.id], h.listed = g, nil
 	h.elections.progress.set()
 	if a := h.awaited[g.id]; a != nil {
 		close(a.opened)
@@ -88,6 +92,7 @@ func (h *Host) forget(g *Group) {
 	defer h.mu.Unlock()
 	if h.groups[g.id] == g {
 		delete(h.groups, g.id)
+		h.listed = nil
 	}
 	h.events.forget(g)
 }

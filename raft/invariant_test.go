@@ -76,12 +76,13 @@ func TestJoiningReplicaHasNoVote(t *testing.T) {
 		g.raft = n.group.raft // it is only read
 		defer g.trans.cancel()
 		n.host.mu.Lock()
-		n.host.groups[g.id] = g
+		n.host.groups[g.id], n.host.listed = g, nil
 		n.host.mu.Unlock()
 		defer func() {
 			n.host.mu.Lock()
 			defer n.host.mu.Unlock()
 			delete(n.host.groups, g.id)
+			n.host.listed = nil
 		}()
 		ask := func(request any) error {
 			_, err := (&inbound{host: n.host}).deliver(context.Background(), g.id, hraft.RPC{Command: request})

@@ -139,8 +139,8 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 		t.Fatal(err)
 	}
 	again, err := db.group(id)
-	if err != nil || len(again.values) != 1 {
-		t.Errorf("%d values left, want the term; %v", len(again.values), err)
+	if err != nil || again.has(joiningKey) || !again.has(currentTerm) {
+		t.Errorf("want the term without the mark; %v", err)
 	}
 }
 

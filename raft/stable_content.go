@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
-	"slices"
 
 	iradix "github.com/hashicorp/go-immutable-radix"
 	"go.etcd.io/bbolt"
@@ -29,7 +28,13 @@ type stableContent struct {
 	sum  uint64       // of keySum over all keys, so a write need not read the others
 }
 
-func treeKey(bucket string, key []byte) []byte { return slices.Concat([]byte(bucket), []byte{0}, key) }
+func treeKey(bucket string, key []byte) []byte {
+	return appendTreeKey(make([]byte, 0, len(bucket)+1+len(key)), bucket, key)
+}
+
+func appendTreeKey(to []byte, bucket string, key []byte) []byte {
+	return append(append(append(to, bucket...), 0), key...)
+}
 
 func keySum(treeKey, value []byte) uint64 {
 	return uint64(crc32.Update(crc32.Checksum(treeKey, castagnoli), castagnoli, value)) * uint64(2*len(treeKey)+1)
@@ -120,6 +125,7 @@ type stableCheck struct {
 	sum                    uint64 // of the keys so far
 	transaction, storedSum uint64 // from checksumBucket
 	unknown                string // a bucket that this release does not write
+	key                    []byte // memory for the treeKey of each key
 }
 
 func (c *stableCheck) visit(bucket string, key, value []byte) error {
@@ -139,7 +145,8 @@ func (c *stableCheck) visit(bucket string, key, value []byte) error {
 	default:
 		c.unknown = bucket
 	}
-	c.sum += keySum(treeKey(bucket, key), value)
+	c.key = appendTreeKey(c.key[:0], bucket, key)
+	c.sum += keySum(c.key, value)
 	return nil
 }
 

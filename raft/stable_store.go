@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"runtime"
 	"slices"
 	"sync"
@@ -62,13 +61,9 @@ func (d *stableDB) commit() {
 	}
 }
 
-// group loads the keys of one group.
+// group returns the store of one group.
 func (d *stableDB) group(id GroupID) (*stableStore, error) {
-	s := &stableStore{db: d, prefix: id.appendTo(nil), values: map[string][]byte{}}
-	d.content.Load().each(groupsBucket, s.prefix, func(key, value []byte) {
-		s.values[string(key[len(s.prefix):])] = value
-	})
-	return s, nil
+	return &stableStore{db: d, prefix: id.appendTo(nil)}, nil
 }
 
 // remove deletes the keys of a group.
@@ -110,18 +105,16 @@ type stableStore struct {
 	db     *stableDB
 	prefix []byte
 
-	mu     sync.Mutex
-	values map[string][]byte
+	mu sync.Mutex // guards voteTerm
 	// voteTerm is a LastVoteTerm that is not written yet. hashicorp/raft always sets the candidate
 	// next (persistVote). Both are written in one transaction, so a crash cannot separate them.
 	voteTerm []byte
 }
 
 // used reports whether the group has any key, so it took part in something on this node.
-func (s *stableStore) used() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.values) > 0
+func (s *stableStore) used() (used bool) {
+	s.db.content.Load().each(groupsBucket, s.prefix, func(_, _ []byte) { used = true })
+	return used
 }
 
 func (s *stableStore) has(key []byte) bool {
@@ -135,17 +128,12 @@ func (s *stableStore) unset(key []byte) error {
 	if err != nil {
 		return fmt.Errorf("write term or vote: %w", err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.values, string(key))
 	return nil
 }
 
 // Get returns the value of key, or an error with the text "not found".
 func (s *stableStore) Get(key []byte) ([]byte, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	v, ok := s.values[string(key)]
+	v, ok := s.db.content.Load().get(groupsBucket, slices.Concat(s.prefix, key))
 	if !ok {
 		return nil, errNotFound
 	}
@@ -208,8 +196,5 @@ func (s *stableStore) write(writes map[string][]byte) error {
 	if err != nil {
 		return fmt.Errorf("write term or vote: %w", err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.Copy(s.values, writes)
 	return nil
 }
