@@ -11,7 +11,7 @@
 set -euo pipefail
 
 # These share their clusters, so that Kafka's JVM warms up once. Tails come last: they restart a node.
-streams=(throughput java spread tails)
+streams=(throughput everyday java spread tails)
 others=(distance amqp-distance amqp sqs queues amqp-memory)
 
 die() {
@@ -59,7 +59,7 @@ measure() {
     scripts/queue-bench.sh -systems balsa,balsa-amqp,rabbitmq -workloads 1x1024 -duration 10s -workers 100 \
       -latency 14s ${trial:+-passes 1 -duration 1s -latency 2s}
     ;;
-  amqp-memory) amqp -measure backlog,connections,idle -messages 200000 -connections 3000 -duration 6s ;;
+  amqp-memory) amqp -measure backlog,connections,idle,idle-quorum -messages 200000 -connections 3000 -duration 6s ;;
   esac
 }
 

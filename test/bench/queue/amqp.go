@@ -54,12 +54,13 @@ func amqpMeasurements(loads []string) (all []amqpMeasurement) {
 		amqpMeasurement{name: "distance", run: distantOperations, distant: true},
 		amqpMeasurement{name: "backlog", run: backlogMemory, fresh: true},
 		amqpMeasurement{name: "connections", run: connectionMemory, fresh: true},
-		amqpMeasurement{name: "idle", run: idleQueues, fresh: true},
+		amqpMeasurement{name: "idle", run: autoDeleteQueue.measureIdle, fresh: true},
+		amqpMeasurement{name: "idle-quorum", run: quorumQueue.measureIdle, fresh: true},
 	)
 }
 
 func parseAMQP(args []string) (*amqpSettings, error) {
-	const known = "throughput,temporary,broadcast,distance,backlog,connections,idle"
+	const known = "throughput,temporary,broadcast,distance,backlog,connections,idle,idle-quorum"
 	s := &amqpSettings{}
 	flags := flag.NewFlagSet("amqp", flag.ExitOnError)
 	systems := flags.String("systems", "balsa,rabbitmq", "the systems; balsa@PATH is another build of balsa")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"time"
 
@@ -10,9 +11,25 @@ import (
 	"balsa/test/bench/measure"
 )
 
-// subscribe declares a queue that ends with its consumer, binds it to amq.fanout and consumes it.
-func subscribe(ch *amqp.Channel, exclusive bool) (string, <-chan amqp.Delivery, error) {
-	queue, err := ch.QueueDeclare("", false, true, exclusive, false, nil)
+// queueKind is a way to declare a queue.
+type queueKind string
+
+const (
+	exclusiveQueue  queueKind = "exclusive"
+	autoDeleteQueue queueKind = "auto-delete" // RabbitMQ keeps one copy of it
+	quorumQueue     queueKind = "quorum"
+)
+
+func (k queueKind) declare(ch *amqp.Channel) (amqp.Queue, error) {
+	if k == quorumQueue {
+		return ch.QueueDeclare("idle-"+rand.Text(), true, false, false, false, amqp.Table{"x-queue-type": "quorum"})
+	}
+	return ch.QueueDeclare("", false, true, k == exclusiveQueue, false, nil)
+}
+
+// subscribe declares a new queue, binds it to amq.fanout and consumes it.
+func (k queueKind) subscribe(ch *amqp.Channel) (string, <-chan amqp.Delivery, error) {
+	queue, err := k.declare(ch)
 	if err != nil {
 		return "", nil, err
 	}
@@ -23,9 +40,8 @@ func subscribe(ch *amqp.Channel, exclusive bool) (string, <-chan amqp.Delivery, 
 	return queue.Name, deliveries, err
 }
 
-// idleQueues declares auto-delete queues one after another, on each node in turn. Each has a binding
-// and a consumer.
-func idleQueues(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]figure, error) {
+// measureIdle declares queues one after another, on each node in turn. Each has a binding and a consumer.
+func (k queueKind) measureIdle(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]figure, error) {
 	channels, err := c.dialAll() // they end with the cluster
 	if err != nil {
 		return nil, err
@@ -36,7 +52,7 @@ func idleQueues(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]figure,
 	}
 	begin := time.Now()
 	for i := 0; i < s.queues && ctx.Err() == nil; i++ {
-		if _, _, err := subscribe(channels[i%len(channels)], false); err != nil {
+		if _, _, err := k.subscribe(channels[i%len(channels)]); err != nil {
 			return nil, fmt.Errorf("queue %d: %w", i+1, err)
 		}
 	}
@@ -46,7 +62,7 @@ func idleQueues(ctx context.Context, s *amqpSettings, c *amqpCluster) ([]figure,
 		return nil, err
 	}
 	cores, err := busyCores(ctx, c.pids(), s.duration)
-	row := measure.Count(s.queues) + " auto-delete queues, each bound and consumed: "
+	row := fmt.Sprintf("%s %s queues, each bound and consumed: ", measure.Count(s.queues), k)
 	return []figure{
 		{row + "seconds to declare them", took.Seconds()},
 		{row + "RSS added, MB", after - before},
@@ -61,7 +77,7 @@ func broadcasts(ctx context.Context, s *amqpSettings, c *amqpCluster) (figures [
 	err = c.onChannel(ctx, 0, func(ch *amqp.Channel) (err error) {
 		names, consumers := make([]string, queues), make([]<-chan amqp.Delivery, queues)
 		for i := range queues {
-			if names[i], consumers[i], err = subscribe(ch, true); err != nil {
+			if names[i], consumers[i], err = exclusiveQueue.subscribe(ch); err != nil {
 				return err
 			}
 		}
