@@ -16,6 +16,8 @@ const (
 	// aheadPiece is the most zeros in one write, in bytes. Linux caches the bytes of one write as one
 	// folio. Each later block in it makes the whole folio dirty, and each fsync has to walk through it.
 	aheadPiece = 8 << 10
+	// pageSize is the unit in which a file system writes, in bytes.
+	pageSize = 4 << 10
 )
 
 // zeros fills the space that is written ahead. It is never written to.
@@ -95,9 +97,14 @@ func (j *Journal) fail(err error) []func(error) {
 // write writes and fsyncs the block in b. Files up to the number flushed are not needed any more.
 // The caller holds io.
 func (j *Journal) write(b []byte, flushed uint64) error {
-	length := (int64(len(b)) + sectorSize - 1) / sectorSize * sectorSize
+	length := roundUp(int64(len(b)), sectorSize)
 	if err := j.makeRoom(length); err != nil {
 		return err
+	}
+	// A block fills its last page, so that the next fsync does not write that page again. Small blocks do not,
+	// because the journal would hold little but zeros.
+	if filled := min(roundUp(j.end+length, pageSize), j.config.FileBytes) - j.end; filled <= length+length/4 {
+		length = filled
 	}
 	f := j.used[len(j.used)-1]
 	j.block++
@@ -136,6 +143,8 @@ func (j *Journal) write(b []byte, flushed uint64) error {
 	}
 	return nil
 }
+
+func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }
 
 // makeRoom begins the next file if the last one has no room for a block of length bytes.
 func (j *Journal) makeRoom(length int64) error {

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,7 +14,7 @@ import (
 // The sizes are a 64th of the real ones.
 const (
 	fleetFileBytes = defaultFileBytes / 64
-	fleetLogBytes  = defaultLogBytes / 64
+	fleetLogBytes  = 128 << 10 / 64 // so that the window has room for 1,000 logs
 	fleetMostFiles = 64
 	fleetRecord    = 500
 )
@@ -105,7 +106,7 @@ func (f *fleet) wantNoneRefused() {
 	}
 }
 
-// A log is fsynced once for about Config.LogBytes, however many logs there are. The journal is
+// A log is fsynced once for about Config.LogBytes, while the window has room for that. The journal is
 // never full, although 1,000 slow fsyncs in a row take much longer than it lasts.
 func TestFsyncsDoNotGrowWithTheNumberOfLogs(t *testing.T) {
 	for _, c := range []struct {
@@ -124,6 +125,35 @@ func TestFsyncsDoNotGrowWithTheNumberOfLogs(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// The disk writes whole pages. Each page of large blocks is written once.
+func TestLargeBlocksShareNoPage(t *testing.T) {
+	for _, size := range []int{11_000, 23_000} {
+		var pages []int64 // of each write of a block
+		disk := vfs.NewFault(vfs.NewMem(), func(op vfs.Op) vfs.Verdict {
+			if op.Kind == vfs.OpWrite && op.Bytes > size && op.Bytes != aheadPiece {
+				pages = append(pages, roundUp(op.Off+int64(op.Bytes), pageSize)/pageSize-op.Off/pageSize)
+			}
+			return vfs.Verdict{}
+		})
+		must(t, disk.MkdirAll("data"))
+		j, err := Open(Config{FS: disk, Root: "data", LeastLogs: 1})
+		must(t, err)
+		w, err := j.Writer("data/1", func() error { return nil })
+		must(t, err)
+		for done := make(chan error, 1); len(pages) < 20; {
+			if !w.Write("1.log", 0, make([]byte, size), func(err error) { done <- err }) {
+				t.Fatal("the journal refuses a write")
+			}
+			must(t, <-done)
+		}
+		if most, want := slices.Max(pages), roundUp(int64(size), pageSize)/pageSize; most != want {
+			t.Errorf("a block of %d bytes makes up to %d pages dirty, want %d", size, most, want)
+		}
+		w.Close(true)
+		must(t, j.Close())
 	}
 }
 
