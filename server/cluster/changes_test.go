@@ -73,7 +73,10 @@ func TestOrderOfChangedTopics(t *testing.T) {
 func TestLoadsFollowTheChanges(t *testing.T) {
 	d, img := &Decider{}, NewImage()
 	for i := range uint64(3 * maxHistory) {
-		topic := Topic{ID: TopicID{byte(i), 1, byte(i >> 8)}, Name: string(rune('a' + i)), Partitions: []Partition{{Replicas: []raft.NodeID{1, 2}}}}
+		topic := Topic{
+			ID: TopicID{byte(i), 1, byte(i >> 8)}, Name: string(rune('a' + i)),
+			Partitions: []Partition{{Replicas: []raft.NodeID{1, 2}}},
+		}
 		img = img.Apply(i+1, []Record{TopicCreated{topic}})
 		if i%2 == 1 {
 			img = img.Apply(i+1, []Record{TopicDeleted{topic.ID}})

@@ -85,7 +85,8 @@ func (t *trial) everyday(ctx context.Context, topic string, length time.Duration
 func (t *trial) connectEveryday(ctx context.Context, topic string, e *loadgen.Exchange) error {
 	for range everydayProducers {
 		cl, err := t.client(
-			kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(everydayLinger), kgo.ProducerBatchMaxBytes(everydayBatch),
+			kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(everydayLinger),
+			kgo.ProducerBatchMaxBytes(everydayBatch),
 			// Like Java's producer, it moves to another partition after the bytes of one batch.
 			kgo.RecordPartitioner(kgo.UniformBytesPartitioner(everydayBatch, false, false, nil)),
 			kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(1<<20),
