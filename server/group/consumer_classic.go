@@ -113,7 +113,8 @@ func (c *consumerChange) subscribeClassic(j joinCall, id string, replaced *consu
 		before = replaced
 		c.replace(replaced, s)
 	case before == nil:
-		c.leader.env.Logger.Info("group member joins", "group", g.id, "member", id, "client", j.client.ID, "protocol", "classic")
+		c.leader.logRebalance(len(g.members) > 0, "group member joins",
+			"group", g.id, "member", id, "client", j.client.ID, "protocol", "classic")
 		c.do(consumerMemberStored{g.id, s})
 		return true
 	case !s.equal(&before.memberSubscription):
@@ -267,7 +268,8 @@ func (l *Leader) classicLeave(g *consumerGroup, now time.Time, req *kmsg.LeaveGr
 	}
 	c := l.consumerChange(g)
 	if len(gone) > 0 {
-		l.env.Logger.Info("group members left", "group", g.id, "members", len(gone))
+		l.logRebalance(len(g.members) > len(gone), "group members left",
+			"group", g.id, "members", len(gone))
 		l.removeConsumers(c, now, slices.Sorted(maps.Keys(gone)))
 	}
 	c.commit(whenDurable(req, resp, reply))

@@ -264,7 +264,8 @@ func (c *consumerChange) subscribe(b consumerCall, id string, before, replaced *
 		before = replaced
 	case before == nil:
 		s := b.subscription(&consumerMember{}, id)
-		c.leader.env.Logger.Info("group member joins", "group", c.group.id, "member", id, "client", s.client.ID)
+		c.leader.logRebalance(len(c.group.members) > 0, "group member joins",
+			"group", c.group.id, "member", id, "client", s.client.ID)
 		c.do(consumerMemberStored{c.group.id, s})
 		return len(s.topics) > 0 || s.regex != ""
 	default:

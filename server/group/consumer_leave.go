@@ -37,7 +37,8 @@ func (l *Leader) leaveConsumer(b consumerCall) *refusal {
 		l.timers.Cancel(&g.live[m.id].rebalance)
 		c.do(consumerAssignmentStored{g.id, m.id, a})
 	} else {
-		l.env.Logger.Info("group member left", "group", g.id, "member", m.id)
+		l.logRebalance(len(g.members) > 1, "group member left",
+			"group", g.id, "member", m.id)
 		l.removeConsumers(c, b.now, []string{m.id})
 	}
 	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()

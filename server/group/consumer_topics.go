@@ -157,7 +157,8 @@ func (c *consumerChange) retarget(now time.Time) *refusal {
 		}
 	}
 	c.set(g.epoch, g.epoch, hash)
-	c.leader.env.Logger.Info("group assignment computed", "group", g.id, "epoch", g.epoch, "members", len(in.members),
+	c.leader.logRebalance(len(in.members) > 1, "group assignment computed",
+		"group", g.id, "epoch", g.epoch, "members", len(in.members),
 		"assignor", name, "changed", moved)
 	return nil
 }

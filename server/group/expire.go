@@ -118,7 +118,7 @@ func (l *Leader) DeleteOrphans(_ time.Time) {
 		}
 		records := s.orphans(id, topics, l.knowsDeleted)
 		if len(records) > 0 {
-			l.env.Logger.Info("offsets of deleted topics are deleted", "group", id, "offsets", len(records))
+			l.env.Logger.Debug("offsets of deleted topics are deleted", "group", id, "offsets", len(records))
 			l.deleteRecords(id, records)
 		}
 	}

@@ -93,6 +93,7 @@ func (l *Leader) memberLeft(g *classicGroup, m *member, reason *string) {
 	if reason != nil {
 		why = shortReason(*reason)
 	}
-	l.env.Logger.Info("group member left", "group", g.id, "member", m.id, "reason", why)
+	l.logRebalance(len(g.members) > 1, "group member left",
+		"group", g.id, "member", m.id, "reason", why)
 	l.removeMember(g, m, kerr.UnknownMemberID)
 }

@@ -29,7 +29,8 @@ func (l *Leader) prepareRebalance(g *classicGroup, now time.Time, reason string)
 	initial := g.state == stateEmpty
 	from := g.state
 	g.setState(statePreparingRebalance, now)
-	l.env.Logger.Info("group rebalance begins", "group", g.id, "generation", g.generation, "state", from.String(),
+	l.logRebalance(len(g.members) > 1, "group rebalance begins",
+		"group", g.id, "generation", g.generation, "state", from.String(),
 		"members", len(g.members), "reason", reason)
 	switch {
 	case initial:
@@ -103,7 +104,8 @@ func (l *Leader) completeJoin(g *classicGroup, now time.Time) {
 	g.protocol = g.selectProtocol()
 	g.subscribed = g.subscribedTopics()
 	g.setState(stateCompletingRebalance, now)
-	l.env.Logger.Info("group generation begins", "group", g.id, "generation", g.generation, "members", len(g.members),
+	l.logRebalance(len(g.members) > 1, "group generation begins",
+		"group", g.id, "generation", g.generation, "members", len(g.members),
 		"protocol", g.protocol, "leader", g.leader)
 	for _, m := range g.members {
 		m.answerJoin(g.joined(m))
@@ -134,7 +136,7 @@ func (l *Leader) becomeEmpty(g *classicGroup, now time.Time) {
 	g.protocol, g.leader = "", ""
 	g.subscribed = g.subscribedTopics()
 	g.setState(stateEmpty, now)
-	l.env.Logger.Info("group is empty", "group", g.id, "generation", g.generation)
+	l.env.Logger.Debug("group is empty", "group", g.id, "generation", g.generation)
 	l.write(g.id, []record{groupStored{g.id, g.membership(nil)}}, false, func(time.Time, *kerr.Error) {
 		// If this write fails, a new leader loads the previous generation, whose members then
 		// expire.
@@ -153,4 +155,14 @@ func (l *Leader) expireSync(g *classicGroup, now time.Time) {
 		}
 	}
 	l.prepareRebalance(g, now, "members did not sync")
+}
+
+// logRebalance logs a step of a rebalance. An operator wants to know of it if it affects other members.
+// The visit of a lone consumer is routine.
+func (l *Leader) logRebalance(affectsOthers bool, message string, args ...any) {
+	if affectsOthers {
+		l.env.Logger.Info(message, args...)
+	} else {
+		l.env.Logger.Debug(message, args...)
+	}
 }

@@ -198,7 +198,7 @@ func (l *Leader) deleteOrphanedShares(g *shareGroup, topics Topics) {
 	if len(orphans) == 0 {
 		return
 	}
-	l.env.Logger.Info("share partitions of deleted topics are forgotten", "group", g.id, "partitions", orphans.count())
+	l.env.Logger.Debug("share partitions of deleted topics are forgotten", "group", g.id, "partitions", orphans.count())
 	c := l.shareChange(g)
 	c.move(orphans, shareAbsent)
 	var gone []SharePartition

@@ -155,7 +155,7 @@ func (b shareCall) subscription(before *shareMember) shareSubscription {
 // subscribe stores a member's subscription. It reports whether a new assignment is needed.
 func (c *shareChange) subscribe(b shareCall, before *shareMember) (changed bool) {
 	if before == nil {
-		c.leader.env.Logger.Info("group member joins", "group", c.group.id, "member", b.req.MemberID, "client", b.client.ID,
+		c.leader.env.Logger.Debug("group member joins", "group", c.group.id, "member", b.req.MemberID, "client", b.client.ID,
 			"protocol", "share")
 		c.do(shareMemberStored{c.group.id, b.subscription(&shareMember{})})
 		return true
@@ -189,7 +189,7 @@ func (l *Leader) leaveShare(b shareCall) *refusal {
 	case g.members[b.req.MemberID] == nil:
 		return refuse(kerr.UnknownMemberID, "Member %s is not a member of group %s.", b.req.MemberID, g.id)
 	}
-	l.env.Logger.Info("group member left", "group", g.id, "member", b.req.MemberID)
+	l.env.Logger.Debug("group member left", "group", g.id, "member", b.req.MemberID)
 	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch = &b.req.MemberID, leftEpoch
 	c := l.shareChange(g)

@@ -95,7 +95,7 @@ func (c *shareChange) retarget() {
 		}
 	}
 	c.set(g.epoch, g.epoch, g.topicsHash)
-	c.leader.env.Logger.Info("group assignment computed", "group", g.id, "epoch", g.epoch, "members", len(in.members),
+	c.leader.env.Logger.Debug("group assignment computed", "group", g.id, "epoch", g.epoch, "members", len(in.members),
 		"assignor", assignorSimple, "changed", changed)
 }
 

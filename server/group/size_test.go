@@ -75,7 +75,7 @@ func TestSubscriptionLimits(t *testing.T) {
 func TestLongReason(t *testing.T) {
 	var logged bytes.Buffer
 	h := newHarness(t)
-	h.leader.env.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+	h.leader.env.Logger = slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	reason := strings.Repeat("r", 30_000)
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Version, join.Group, join.SessionTimeoutMillis, join.ProtocolType = 8, "g", 10_000, "other"

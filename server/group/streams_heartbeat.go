@@ -140,7 +140,8 @@ func (l *Leader) prepareStreamsGroup(c *streamsChange, b streamsCall, topology *
 	}
 	g.emptySince = 0
 	if g.members[b.req.MemberID] == nil {
-		l.env.Logger.Info("group member joins", "group", g.id, "member", b.req.MemberID, "client", b.client.ID, "protocol", "streams")
+		l.logRebalance(len(g.members) > 0, "group member joins",
+			"group", g.id, "member", b.req.MemberID, "client", b.client.ID, "protocol", "streams")
 	}
 	if len(g.members) == 0 && !g.gathering.Armed() {
 		delay := l.env.Config.StreamsInitialRebalanceDelay
@@ -243,7 +244,8 @@ func (l *Leader) leaveStreams(b streamsCall) *refusal {
 	case g.members[req.MemberID] == nil:
 		return refuse(kerr.UnknownMemberID, "Member %s is not a member of group %s.", req.MemberID, g.id)
 	}
-	l.env.Logger.Info("group member left", "group", g.id, "member", req.MemberID)
+	l.logRebalance(len(g.members) > 1, "group member left",
+		"group", g.id, "member", req.MemberID)
 	if req.ShutdownApplication {
 		g.askForShutdown(l, req.MemberID)
 	}

@@ -91,7 +91,8 @@ func (c *streamsChange) retarget(now time.Time) *refusal {
 	next := g.streamsEpochs
 	next.targetEpoch = g.epoch
 	c.do(streamsGroupStored{g.id, next})
-	c.leader.env.Logger.Info("group assignment computed", "group", g.id, "epoch", g.epoch, "members", len(members),
+	c.leader.logRebalance(len(members) > 1, "group assignment computed",
+		"group", g.id, "epoch", g.epoch, "members", len(members),
 		"assignor", "sticky", "changed", changed)
 	return nil
 }

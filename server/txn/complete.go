@@ -109,7 +109,7 @@ func (l *Leader) expireIDs(now time.Time) {
 		l.deleteID(id)
 	}
 	if expired > 0 {
-		l.env.Logger.Info("transactional ids expired", "count", expired)
+		l.env.Logger.Debug("transactional ids expired", "count", expired)
 	}
 	l.timers.Schedule(&l.cleanup, next)
 }
