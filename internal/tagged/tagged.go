@@ -140,13 +140,15 @@ const (
 	// Activity is a queueing.ActivityRequest, and in the response a queueing.ActivityResponse.
 	Activity = 10040 // DescribeClusterRequest, DescribeClusterResponse
 	// Topology reads the AMQP topology. The response has routing.Entries, with policies only if the
-	// request has a value. See also routing.WithSources.
+	// request has a value. See also routing.WithSources and routing.DescribeQueues.
 	Topology = 10050 // DescribeClusterRequest, DescribeClusterResponse
 	// Traffic reads the counts of AMQP's exchanges. It has no value in a request, and routing.Traffic in
 	// the response.
 	Traffic = 10051 // DescribeClusterRequest, DescribeClusterResponse
 	// Owned is an owned.Query, and in the response owned.Things. Only brokers that enforce ACLs answer.
 	Owned = 10070 // DescribeClusterRequest, DescribeClusterResponse
+	// OnlyBindings narrows Owned to the bindings to the query's topic. It has no value.
+	OnlyBindings = 10071 // DescribeClusterRequest
 	// NodeState has no value in a request. The brokers of the response then have a nodestate.State as
 	// JSON, unless it is empty.
 	NodeState = 10060 // DescribeClusterRequest, DescribeClusterResponse.Brokers
@@ -184,6 +186,10 @@ const (
 	// Routing changes the AMQP topology. It has routing.Operations, and in the response
 	// routing.Results.
 	Routing = 10050 // IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse
+
+	// Readers narrows a list to the share groups that read some topics. It has their names, separated by
+	// spaces.
+	Readers = 10000 // ListGroupsRequest
 
 	// Groups is a queueing.DeletedGroups as JSON. Their configs are removed together with the topic. If
 	// the caller may not do that, no topic of the request is deleted.

@@ -30,7 +30,7 @@ func (q *Queues) Adopt(ctx context.Context, group, topic string) (deadLetters st
 		return "", err
 	}
 	if len(shareGroups(described).of(topic)) == 0 {
-		all, err := q.shareGroups(ctx)
+		all, err := q.shareGroups(ctx, topic)
 		if err != nil {
 			return "", err
 		}

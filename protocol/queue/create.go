@@ -83,7 +83,7 @@ func (q *Queues) newCreation(ctx context.Context, spec Spec) (*creation, error) 
 		return nil, err
 	}
 	if len(spec.Groups) == 0 && !c.setUp[spec.Name] && !spec.OnlyFinish { // it may be a fan-out queue
-		all, err := q.shareGroups(ctx)
+		all, err := q.shareGroups(ctx, spec.Name)
 		if unlessDenied(err) != nil {
 			return nil, err
 		}

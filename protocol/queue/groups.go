@@ -6,24 +6,30 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/tagged"
 	"balsa/internal/timers"
 )
 
 // shareGroups are the share groups of a cluster, with their progress in each topic.
 type shareGroups map[string]States
 
-// shareGroups reads the share groups from all brokers. It retries while one of them does not
-// answer. The brokers themselves wait for the election of a coordinator.
-func (q *Queues) shareGroups(ctx context.Context) (shareGroups, error) {
+// shareGroups reads the share groups from all brokers. If topics are named, it may leave out the groups
+// that read none of them. It retries while a broker does not answer. The brokers themselves wait for the
+// election of a coordinator.
+func (q *Queues) shareGroups(ctx context.Context, topics ...string) (shareGroups, error) {
 	for begun := time.Now(); ; {
 		req := kmsg.NewPtrListGroupsRequest()
 		req.TypesFilter = []string{"share"}
+		if len(topics) > 0 {
+			req.UnknownTags.Set(tagged.Readers, []byte(strings.Join(topics, " ")))
+		}
 		resp, err := kafkaerr.ListGroups(ctx, q.client, req)
 		if err == nil {
 			names := make([]string, len(resp.Groups))
@@ -106,7 +112,7 @@ func (q *Queues) Reads(ctx context.Context, group, topic string) error {
 		}
 		return err
 	}
-	groups, err := q.shareGroups(ctx)
+	groups, err := q.shareGroups(ctx, topic)
 	if err != nil {
 		return err
 	}

@@ -167,7 +167,7 @@ func (q *Queues) letterTopics(ctx context.Context, queue string) (_ []string, to
 	if _, err := q.topic(ctx, queue); err != nil {
 		return nil, topo, err
 	}
-	if topo, err = q.topology(ctx); err != nil {
+	if topo, err = q.topology(ctx, queue); err != nil {
 		return nil, topo, err
 	}
 	if own := topo.letterTopics(topo.groups.of(queue)...); len(own) > 0 {

@@ -98,7 +98,7 @@ func (q *Queues) groupsOf(ctx context.Context, queue, group string) ([]string, e
 		return nil, err
 	}
 	if group == "" {
-		all, err := q.shareGroups(ctx)
+		all, err := q.shareGroups(ctx, queue)
 		if groups := all.of(queue); err != nil || len(groups) > 0 {
 			return groups, err
 		}

@@ -69,32 +69,3 @@ func (q *Queues) List(ctx context.Context) ([]Info, error) {
 	}
 	return queues, nil
 }
-
-// topology says how share groups connect the topics.
-type topology struct {
-	groups      shareGroups
-	deadLetters map[string]string   // topics, by group
-	subscribed  map[string][]string // topics, by queue
-}
-
-// letterTopics returns the topics that hold the dead letters of groups, also behind exchanges. They are
-// sorted.
-func (t topology) letterTopics(groups ...string) []string {
-	topics := distinct(t.deadLetters, groups)
-	for _, group := range groups {
-		topics = append(topics, t.groups[group].deadLetters().targets()...)
-	}
-	slices.Sort(topics)
-	return slices.Compact(topics)
-}
-
-func (q *Queues) topology(ctx context.Context) (t topology, err error) {
-	if t.groups, err = q.shareGroups(ctx); err != nil {
-		return t, err
-	}
-	if t.deadLetters, err = q.allDeadLetterTopics(ctx, t.groups); err != nil {
-		return t, err
-	}
-	t.subscribed, err = q.subscribed(ctx, t.groups)
-	return t, err
-}

@@ -68,7 +68,7 @@ func (q *Queues) Setup(ctx context.Context, queue string) (Setup, error) {
 		return Setup{}, err
 	}
 	s.Settings = ofTopic.settings(topicOptions())
-	groups, err := q.shareGroups(ctx)
+	groups, err := q.shareGroups(ctx, queue)
 	if err != nil {
 		return Setup{}, err
 	}

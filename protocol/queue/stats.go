@@ -63,14 +63,14 @@ type PartitionStats struct {
 // Stats returns the numbers of these queues, or of all if none is named, in the order of their names
 // and those of their groups. If the client may see no group of a queue, the numbers are unknown.
 func (q *Queues) Stats(ctx context.Context, queues ...string) ([]Stats, error) {
-	everything := len(queues) == 0
+	named, everything := queues, len(queues) == 0
 	if everything {
 		var err error
 		if queues, err = q.Names(ctx); err != nil {
 			return nil, err
 		}
 	}
-	topo, err := q.topology(ctx)
+	topo, err := q.topology(ctx, named...)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ func (q *Queues) countUnfinished(ctx context.Context, queue string, partitions [
 	if messages(partitions) == 0 {
 		return
 	}
-	groups, err := q.shareGroups(ctx)
+	groups, err := q.shareGroups(ctx, queue)
 	if err != nil {
 		return
 	}

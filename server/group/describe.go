@@ -77,6 +77,12 @@ func (l *Leader) list(req *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 			resp.Groups = append(resp.Groups, g)
 		}
 	}
+	if readers, narrowed := l.askedReaders(req); narrowed {
+		for id, g := range sorted(readers) {
+			add(id, shareProtocolType, g.stateName(), shareType)
+		}
+		return resp
+	}
 	for id, g := range sorted(l.consumers) {
 		add(id, consumerProtocolType, g.stateName(), consumerType)
 	}

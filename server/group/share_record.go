@@ -99,6 +99,7 @@ func (r shareMemberRemoved) apply(s *State)    { s.applyShare(r.group, r) }
 
 func (r sharePartitionsMoved) apply(s *State) {
 	s.applyShare(r.group, r)
+	s.indexReader(r.group, r.partitions)
 	s.metadata = max(s.metadata, r.metadata)
 }
 

@@ -8,6 +8,8 @@ type State struct {
 	// producers holds the producers of transactions with offsets. After its last transaction a
 	// producer stays until it expires.
 	producers map[int64]*producer
+	// readers has the groups with initialized share partitions in each topic.
+	readers map[topicID]map[string]struct{}
 	// metadata is the highest Image.Version in which a committed topic was found. A leader with an
 	// older image cannot tell a deleted topic from a new one.
 	metadata uint64
@@ -64,7 +66,9 @@ type Offset struct {
 
 // NewState returns an empty state.
 func NewState() *State {
-	return &State{groups: map[string]*stored{}, producers: map[int64]*producer{}}
+	return &State{
+		groups: map[string]*stored{}, producers: map[int64]*producer{}, readers: map[topicID]map[string]struct{}{},
+	}
 }
 
 // Replay applies one record. The result depends only on the state and the record. An error means
@@ -143,6 +147,9 @@ func (r groupDeleted) apply(s *State) {
 		}
 	}
 	delete(s.groups, r.group)
+	if g.share != nil {
+		s.indexReader(r.group, g.share.partitions[shareInitialized])
+	}
 }
 
 func (g *stored) setOffset(topic string, partition int32, o Offset) {

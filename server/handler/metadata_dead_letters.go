@@ -2,7 +2,6 @@ package handler
 
 import (
 	"encoding/json"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -25,14 +24,19 @@ func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataRe
 }
 
 // deadLetterSources returns the value of the tag for the dead-letter topic of these groups.
-func (b *Broker) deadLetterSources(img *cluster.Image, rights *access.Rights, groups []string) []byte {
-	groups = slices.DeleteFunc(slices.Clone(groups), func(group string) bool {
-		return !rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group)
-	})
+func (b *Broker) deadLetterSources(img *cluster.Image, rights *access.Rights, all []string) []byte {
+	var groups []string // one more than the tag takes
+	for _, group := range all {
+		if !rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group) {
+			continue
+		}
+		if groups = append(groups, group); len(groups) > queueing.MaxSources {
+			break
+		}
+	}
 	if len(groups) == 0 {
 		return nil
 	}
-	slices.Sort(groups)
 	sources := queueing.Sources{More: len(groups) > queueing.MaxSources}
 	for _, group := range groups[:min(len(groups), queueing.MaxSources)] {
 		if b.Configs.IsQueue(img, group) && rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, group) {

@@ -22,6 +22,7 @@ func (b *Broker) addOwned(ctx context.Context, r *Request, tags *kmsg.Tags, resp
 		resp.ErrorCode, resp.ErrorMessage = kerr.BrokerNotAvailable.Code, kmsg.StringPtr(err.Error())
 		return
 	}
+	query.OnlyBindings = protocol.HasTag(tags, tagged.OnlyBindings)
 	things := b.Owners.Rule().Things(query, b.asOwner(r), r.Rights)
 	resp.UnknownTags.Set(tagged.Owned, wire.Append(nil, &things))
 }

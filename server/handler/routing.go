@@ -2,11 +2,13 @@ package handler
 
 import (
 	"context"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
+	"balsa/internal/distinct"
 	"balsa/internal/rules/routing"
 	"balsa/internal/tagged"
 	"balsa/internal/wire"
@@ -76,7 +78,8 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 	var entries routing.Entries
 	asked := protocol.BytesTag(tags, tagged.Topology)
 	withPolicies := len(asked) > 0
-	for e := range b.Metadata.Image().Routing.All() {
+	topics := distinct.Of(strings.Fields(string(asked[min(len(asked), 1):])))
+	for e := range b.Metadata.Image().Routing.About(topics...) {
 		if !routing.Visible(e, r.Rights) {
 			continue
 		}

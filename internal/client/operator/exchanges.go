@@ -32,7 +32,7 @@ func (c *Cluster) Topology(ctx context.Context, queues *queue.Queues) (t Topolog
 	if t.Topology, err = routing.Describe(ctx, c.Client.Request); err != nil {
 		return t, err
 	}
-	if t.dormant, err = c.dormantBindings(ctx); err != nil {
+	if t.dormant, err = c.dormantBindings(ctx, ""); err != nil {
 		return t, err
 	}
 	for b := range t.Bindings() {
@@ -233,11 +233,11 @@ type Consumer struct {
 
 // QueueRouting returns nil if a queue has no declaration, no binding and no consumer of AMQP.
 func (c *Cluster) QueueRouting(ctx context.Context, topic string) (*QueueRouting, error) {
-	all, err := routing.Describe(ctx, c.Client.Request)
+	all, err := routing.DescribeQueues(ctx, c.Client.Request, topic)
 	if err != nil && !errors.Is(err, routing.ErrUnsupported) {
 		return nil, fmt.Errorf("read the bindings of %s: %w", topic, err)
 	}
-	dormant, err := c.dormantBindings(ctx)
+	dormant, err := c.dormantBindings(ctx, topic)
 	return Topology{Topology: all, queues: []string{topic}, dormant: dormant}.describeQueue(topic), err
 }
 

@@ -97,7 +97,7 @@ func (c *Cluster) readGroup(ctx context.Context, name string) (*Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	topics, err := c.Topics(ctx)
+	topics, err := c.topicsOfGroup(ctx, g)
 	if err != nil {
 		return nil, err
 	}

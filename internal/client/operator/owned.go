@@ -20,8 +20,13 @@ import (
 
 // Owned returns the things that a query chooses. The error is queue.ErrNoOwners if the broker does not
 // tell them.
-func (c *Cluster) Owned(ctx context.Context, q owned.Query) (things owned.Things, _ error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
+func (c *Cluster) Owned(ctx context.Context, q owned.Query) (owned.Things, error) {
+	return c.askOwned(ctx, kmsg.NewPtrDescribeClusterRequest(), q)
+}
+
+func (c *Cluster) askOwned(
+	ctx context.Context, req *kmsg.DescribeClusterRequest, q owned.Query,
+) (things owned.Things, _ error) {
 	req.UnknownTags.Set(tagged.Owned, wire.Append(nil, &q))
 	resp, err := req.RequestWith(ctx, c.Client)
 	if err == nil {
@@ -85,9 +90,14 @@ func (c *Cluster) alterEntry(ctx context.Context, verb routing.Verb, entry routi
 	return err
 }
 
-// dormantBindings returns why bindings route nothing, by their encoded form.
-func (c *Cluster) dormantBindings(ctx context.Context) (map[string]string, error) {
-	things, err := c.Owned(ctx, owned.Query{Dormant: true})
+// dormantBindings returns why bindings route nothing, by their encoded form. It asks for those to a
+// topic, or for all if topic is empty.
+func (c *Cluster) dormantBindings(ctx context.Context, topic string) (map[string]string, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	if topic != "" {
+		req.UnknownTags.Set(tagged.OnlyBindings, nil)
+	}
+	things, err := c.askOwned(ctx, req, owned.Query{Topic: topic, Dormant: true})
 	if errors.Is(err, queue.ErrNoOwners) {
 		err = nil
 	}

@@ -14,10 +14,11 @@ type QueueNames map[string]routing.Name
 // names of the topics.
 func (c *Cluster) QueueNames(ctx context.Context, topics ...string) QueueNames {
 	names := QueueNames{}
-	if !slices.ContainsFunc(topics, routing.IsDerived) {
+	derived := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return !routing.IsDerived(topic) })
+	if len(derived) == 0 {
 		return names
 	}
-	topology, _ := routing.Describe(ctx, c.Client.Request)
+	topology, _ := routing.DescribeQueues(ctx, c.Client.Request, derived...)
 	for q := range topology.Queues() {
 		if topic := q.Name.Topic(); topic != q.Name.Name {
 			names[topic] = q.Name

@@ -14,6 +14,8 @@ type Query struct {
 	User    string // their owner's name, even of a deleted user
 	Topic   string // see Thing.Topic
 	Dormant bool   // only those without effect
+	// OnlyBindings narrows the search to the bindings to Topic. It travels as tagged.OnlyBindings.
+	OnlyBindings bool
 }
 
 // Fields implements wire.Message.

@@ -87,15 +87,18 @@ func IgnoredIn(entry Entry) (found Ignored) {
 
 // Ignored is IgnoredIn for a queue or an exchange together with its policies.
 func (t Topology) Ignored(entry Entry) Ignored {
-	name, _, _, applied := governed(entry)
 	found := IgnoredIn(entry)
-	for _, p := range []*Policy{
-		t.Policy(name.Sibling(applied.Policy), false), t.Policy(name.Sibling(applied.OperatorPolicy), true),
-	} {
-		if p != nil {
-			more := IgnoredIn(p)
-			found = Ignored{append(found.Missed, more.Missed...), append(found.Harmless, more.Harmless...)}
-		}
+	for _, p := range t.policiesOf(entry) {
+		more := IgnoredIn(p)
+		found = Ignored{append(found.Missed, more.Missed...), append(found.Harmless, more.Harmless...)}
 	}
 	return found
+}
+
+// policiesOf returns the policy and the operator policy of a queue or an exchange, if it has them.
+func (t Topology) policiesOf(entry Entry) []*Policy {
+	name, _, _, applied := governed(entry)
+	return slices.DeleteFunc([]*Policy{
+		t.Policy(name.Sibling(applied.Policy), false), t.Policy(name.Sibling(applied.OperatorPolicy), true),
+	}, func(p *Policy) bool { return p == nil })
 }

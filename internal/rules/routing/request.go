@@ -146,9 +146,14 @@ func Failure(err error) *amqp.Error {
 const WithSources = 2
 
 // Describe returns the part of a cluster's topology that the user may see.
-func Describe(ctx context.Context, send Send) (t Topology, _ error) {
+func Describe(ctx context.Context, send Send) (Topology, error) { return DescribeQueues(ctx, send) }
+
+// DescribeQueues is Describe for the entries of Topology.About. An earlier release returns all entries.
+// The topics follow WithSources in the request, separated by spaces.
+func DescribeQueues(ctx context.Context, send Send, topics ...string) (t Topology, _ error) {
 	var entries Entries
-	if err := describeCluster(ctx, send, tagged.Topology, []byte{WithSources}, &entries); err != nil {
+	question := append([]byte{WithSources}, strings.Join(topics, " ")...)
+	if err := describeCluster(ctx, send, tagged.Topology, question, &entries); err != nil {
 		return t, err
 	}
 	for _, e := range entries {

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	iradix "github.com/hashicorp/go-immutable-radix"
@@ -141,6 +142,29 @@ func (t Topology) All() iter.Seq[Entry] {
 			}
 		}
 	}
+}
+
+// About yields the declarations of some topics with their policies, their bindings and their consumers.
+// Without topics it is All.
+func (t Topology) About(topics ...string) iter.Seq[Entry] {
+	if len(topics) == 0 {
+		return t.All()
+	}
+	var found []Entry
+	seen := map[*Policy]bool{}
+	for _, topic := range topics {
+		if q := t.Queue(topic); q != nil {
+			found = append(found, q)
+			for _, p := range t.policiesOf(q) {
+				if !seen[p] {
+					found, seen[p] = append(found, p), true
+				}
+			}
+		}
+		found = slices.AppendSeq(found, below[Entry](t, newKey(toTopicKind, topic)))
+		found = slices.AppendSeq(found, below[Entry](t, newKey(consumerKind, topic)))
+	}
+	return slices.Values(found)
 }
 
 // Exchanges yields the declared exchanges, without those that every virtual host has.

@@ -18,7 +18,17 @@ import (
 // Things returns the things that a query chooses and a caller may see. Whoever may delete users sees
 // all of them.
 func (r *Rule) Things(q owned.Query, by owner.Owner, rights routing.Rights) (found owned.Things) {
-	for t := range r.things {
+	things := r.things
+	if q.OnlyBindings {
+		things = func(yield func(owned.Thing) bool) {
+			for b := range r.image.Routing.BindingsTo(q.Topic) {
+				if t, ok := r.linkOf(b); ok && !yield(t) {
+					return
+				}
+			}
+		}
+	}
+	for t := range things {
 		if q.Matches(&t) && (rights.MayCluster(kmsg.ACLOperationAlter) || isVisible(&t, rights)) {
 			t.Refusal = r.refuseAdoption(&t, by, rights)
 			t.Entry = routing.For05(routing.WithoutApplied(t.Entry))
@@ -51,23 +61,28 @@ func (r *Rule) things(yield func(owned.Thing) bool) {
 		if p, ok := entry.(*routing.Policy); ok && len(p.Links()) > 0 && !yield(r.thingOf(p)) {
 			return
 		}
-		l, ok := routing.LinkOf(entry)
-		if !ok || routing.LinkedByPolicy(entry) {
-			continue
-		}
-		t := owned.Thing{Kind: owned.Link, Topic: l.From.Topic(), Entry: entry, Dormant: r.Dormant(l)}
-		if _, isBinding := entry.(*routing.Binding); isBinding {
-			t.Topic = l.To.Topic()
-		}
-		acting := l.Owner
-		if t.Dormant == "" && r.lacksOn(l, acting) != "" {
-			acting = l.Previous
-		}
-		t.Owner, t.Deleted = acting.User.Name, acting.Deleted
-		if !yield(t) {
+		if t, ok := r.linkOf(entry); ok && !yield(t) {
 			return
 		}
 	}
+}
+
+// linkOf returns the thing of an entry that routes messages. ok is false for other entries.
+func (r *Rule) linkOf(entry routing.Entry) (t owned.Thing, ok bool) {
+	l, ok := routing.LinkOf(entry)
+	if !ok || routing.LinkedByPolicy(entry) {
+		return t, false
+	}
+	t = owned.Thing{Kind: owned.Link, Topic: l.From.Topic(), Entry: entry, Dormant: r.Dormant(l)}
+	if _, isBinding := entry.(*routing.Binding); isBinding {
+		t.Topic = l.To.Topic()
+	}
+	acting := l.Owner
+	if t.Dormant == "" && r.lacksOn(l, acting) != "" {
+		acting = l.Previous
+	}
+	t.Owner, t.Deleted = acting.User.Name, acting.Deleted
+	return t, true
 }
 
 // thingOf returns a policy that has routes. It stands for the links that it gives to its entries.

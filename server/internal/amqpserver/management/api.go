@@ -63,6 +63,8 @@ type API struct {
 
 	// Semaphores. Health checks have their own, so that slow lists do not fail a node's probes.
 	turns, checkTurns chan struct{}
+
+	queueLists queueLists
 }
 
 // New returns an API. Every node has one, even without the port, because it answers the others.

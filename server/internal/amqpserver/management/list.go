@@ -110,13 +110,25 @@ func (l listing) answer(rows []object, unfiltered int) any {
 	if l.sort != nil {
 		slices.SortStableFunc(rows, func(a, b object) int { return compare(field(a, l.sort), field(b, l.sort)) })
 	}
-	if l.reverse {
-		slices.Reverse(rows)
-	}
-	filtered := len(rows)
+	return l.answerPage(pageOf(l, rows), len(rows), unfiltered)
+}
+
+// pageOf returns the wanted page of sorted things, in the wanted direction. It does not change them.
+func pageOf[T any](l listing, all []T) []T {
+	from, to := 0, len(all)
 	if l.page > 0 {
-		rows = rows[min(filtered, (l.page-1)*l.size):min(filtered, l.page*l.size)]
+		from, to = min(to, (l.page-1)*l.size), min(to, l.page*l.size)
 	}
+	if !l.reverse {
+		return all[from:to]
+	}
+	page := slices.Clone(all[len(all)-to : len(all)-from])
+	slices.Reverse(page)
+	return page
+}
+
+// answerPage projects the rows of a page.
+func (l listing) answerPage(rows []object, filtered, unfiltered int) any {
 	items := make([]object, len(rows))
 	for i, row := range rows {
 		items[i] = l.project(row)

@@ -51,13 +51,13 @@ func nameOf(topology routing.Topology, topic string) (_ routing.Name, ok bool) {
 }
 
 // visibleQueues returns the queues of all front ends, and the streams that AMQP has declared or bound.
-func (r *request) visibleQueues() (all []*queue) {
-	for topic, t := range r.image.TopicsByName {
-		if name, visible := r.visibleName(topic); visible {
-			all = append(all, r.newQueue(name, t))
-		}
+func (r *request) visibleQueues() []*queue { return r.queuesNamed(r.visibleNames()) }
+
+func (r *request) queuesNamed(names []routing.Name) []*queue {
+	all := make([]*queue, len(names))
+	for i, name := range names {
+		all[i] = r.newQueue(name, r.image.TopicsByName[name.Topic()])
 	}
-	slices.SortFunc(all, func(a, b *queue) int { return compareNames(a.Name, b.Name) })
 	return all
 }
 
@@ -148,11 +148,18 @@ func (r *request) queues() (any, *refusal) {
 	if refused != nil {
 		return nil, refused
 	}
-	all := r.visibleQueues()
-	kept, refused := filter(l, all, func(q *queue) string { return q.Name.Name })
+	all := r.visibleNames()
+	names, refused := filter(l, all, func(n routing.Name) string { return n.Name })
 	if refused != nil {
 		return nil, refused
 	}
+	filtered := len(names)
+	// Another order than that of the names needs the numbers of all queues.
+	inOrder := l.sort == nil || slices.Equal(l.sort, []string{"name"}) && inOneVHost(names)
+	if inOrder {
+		names = pageOf(l, names)
+	}
+	kept := r.queuesNamed(names)
 	r.measure(kept, false)
 	rows := make([]object, len(kept))
 	for i, q := range kept {
@@ -164,7 +171,15 @@ func (r *request) queues() (any, *refusal) {
 		rows[i] = r.describeQueue(q)
 	}
 	r.nameSoleConsumers(kept, rows)
+	if inOrder {
+		return l.answerPage(rows, filtered, len(all)), nil
+	}
 	return l.answer(rows, len(all)), nil
+}
+
+// inOneVHost says whether sorted names have the same virtual host.
+func inOneVHost(names []routing.Name) bool {
+	return len(names) == 0 || names[0].VHost == names[len(names)-1].VHost
 }
 
 func (r *request) describeQueue(q *queue) object {
