@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"slices"
-	"weak"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -46,27 +45,13 @@ func (r *Resolver) DeadLetterTopics(img *Image, group string) []string {
 	return slices.DeleteFunc(topics, func(topic string) bool { return !r.IsQueue(img, topic) })
 }
 
-// DeadLetterSources returns the groups whose dead letters each topic holds, sorted. The result is
-// read-only, because further calls with the same image share it.
+// DeadLetterSources returns the groups whose dead letters each topic holds.
 func (r *Resolver) DeadLetterSources(img *Image) map[string][]string {
-	if last := r.sources.Load(); last != nil && last.image.Value() == img {
-		return last.groups
-	}
 	groups := map[string][]string{}
 	for group := range img.GroupConfigs {
 		for _, topic := range r.DeadLetterTopics(img, group) {
 			groups[topic] = append(groups[topic], group)
 		}
 	}
-	for _, senders := range groups {
-		slices.Sort(senders)
-	}
-	r.sources.Store(&deadLetterSources{weak.Make(img), groups})
 	return groups
-}
-
-// deadLetterSources is the result of DeadLetterSources for one image.
-type deadLetterSources struct {
-	image  weak.Pointer[Image]
-	groups map[string][]string
 }

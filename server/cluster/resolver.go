@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"strconv"
-	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,7 +17,6 @@ type Resolver struct {
 	static map[string]string // by Kafka's names: the static broker configs that differ from their defaults
 	// tiersAll makes topics tiered unless they say otherwise: see config.Archive.ArchiveAfter.
 	tiersAll bool
-	sources  atomic.Pointer[deadLetterSources]
 }
 
 // NewResolver returns the resolver of the broker with the configuration c.

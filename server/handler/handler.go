@@ -214,6 +214,7 @@ type Broker struct {
 	limiter           *quota.Limiter     // set by NewDispatcher
 	connections       *bounds.Ledger     // set by NewDispatcher
 	rights            access.Cache
+	deadLetters       deadLetterIndex
 
 	offsetsMemory atomic.Int64 // bytes of records of __consumer_offsets that wait to be sent
 }

@@ -15,25 +15,18 @@ import (
 // groups of all brokers to learn about one topic. The rights are those of TagDeadLetterTopic.
 func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataResponseTopic) {
 	img := b.Metadata.Image()
-	groups := b.Configs.DeadLetterSources(img)
 	for i := range topics {
 		if t := &topics[i]; t.ErrorCode == 0 {
-			t.UnknownTags.Set(tagged.Sources, b.deadLetterSources(img, rights, groups[*t.Topic]))
+			t.UnknownTags.Set(tagged.Sources, b.deadLetterSources(img, rights, *t.Topic))
 		}
 	}
 }
 
-// deadLetterSources returns the value of the tag for the dead-letter topic of these groups.
-func (b *Broker) deadLetterSources(img *cluster.Image, rights *access.Rights, all []string) []byte {
-	var groups []string // one more than the tag takes
-	for _, group := range all {
-		if !rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group) {
-			continue
-		}
-		if groups = append(groups, group); len(groups) > queueing.MaxSources {
-			break
-		}
-	}
+// deadLetterSources returns the value of the tag for a topic.
+func (b *Broker) deadLetterSources(img *cluster.Image, rights *access.Rights, topic string) []byte {
+	groups := b.deadLetters.senders(b.Configs, img, topic, queueing.MaxSources+1, func(group string) bool {
+		return rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group)
+	})
 	if len(groups) == 0 {
 		return nil
 	}
