@@ -65,7 +65,7 @@ func ChangedTopics(before, after *Image) []TopicChange {
 }
 
 // ChangedNames returns the names under which something may differ between two images: a topic, the
-// configs or owners of a group, or the declaration or the consumers of a queue.
+// configs or owners of a group, or the declaration, the bindings or the consumers of a queue.
 //
 // If after was made from before by a few entries, known is true. Then names has only what these entries
 // have touched, including things that came and went. Otherwise it has all names of both images.

@@ -72,6 +72,10 @@ func (h *history) note(img *Image, r Record) {
 		switch e := r.change.Entry.(type) {
 		case *routing.Queue:
 			h.names = appendOther(h.names, e.Name.Topic())
+		case *routing.Binding:
+			if !e.ToExchange {
+				h.names = appendOther(h.names, e.Target().Topic())
+			}
 		case *routing.Consumer:
 			h.names = appendOther(h.names, e.Queue.Topic())
 		}

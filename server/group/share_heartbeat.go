@@ -155,7 +155,8 @@ func (b shareCall) subscription(before *shareMember) shareSubscription {
 // subscribe stores a member's subscription. It reports whether a new assignment is needed.
 func (c *shareChange) subscribe(b shareCall, before *shareMember) (changed bool) {
 	if before == nil {
-		c.leader.env.Logger.Debug("group member joins", "group", c.group.id, "member", b.req.MemberID, "client", b.client.ID,
+		c.leader.env.Logger.Debug("group member joins",
+			"group", c.group.id, "member", b.req.MemberID, "client", b.client.ID,
 			"protocol", "share")
 		c.do(shareMemberStored{c.group.id, b.subscription(&shareMember{})})
 		return true

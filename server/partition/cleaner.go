@@ -224,7 +224,8 @@ func (c *cleaner) count(d *log.Compacted) {
 }
 
 func (c *cleaner) logCompaction(r *localReplica, d *log.Compacted, took time.Duration) {
-	c.m.Logger.Debug("log compacted", "topic", r.partition.Topic, "partition", r.id.Partition, "from", d.From, "to", d.To,
+	c.m.Logger.Debug("log compacted",
+		"topic", r.partition.Topic, "partition", r.id.Partition, "from", d.From, "to", d.To,
 		"bytes before", d.BytesBefore, "bytes after", d.BytesAfter, "records", d.RecordsRead, "kept", d.RecordsKept,
 		"tombstones removed", d.Tombstones, "aborted", d.Aborted, "markers removed", d.Markers,
 		"share entries removed", d.Shares, "keys", d.Keys, "rounds", d.Rounds,

@@ -3,7 +3,6 @@ package management
 import (
 	"slices"
 	"sync"
-	"weak"
 
 	"balsa/internal/rules/routing"
 	"balsa/server/acl"
@@ -13,12 +12,17 @@ import (
 // maxQueueLists bounds the lists that queueLists keeps.
 const maxQueueLists = 8
 
-// queueLists keeps the sorted names of the queues that recent callers see, until the metadata changes. So a
-// page of the list costs as much as its rows.
+// queueLists keeps the sorted names of the queues that recent callers see, and updates them by the changes
+// of the metadata. So a page of the list costs as much as its rows.
 type queueLists struct {
-	mu    sync.Mutex // guards the fields below
-	image weak.Pointer[cluster.Image]
-	lists map[viewer][]routing.Name
+	mu    sync.Mutex // guards lists
+	lists map[viewer]queueList
+}
+
+// queueList is immutable.
+type queueList struct {
+	image *cluster.Image
+	names []routing.Name
 }
 
 // viewer has all that decides which queues of an image a request sees.
@@ -32,29 +36,52 @@ type viewer struct {
 // visibleNames returns the names of visibleQueues. The result is read-only.
 func (r *request) visibleNames() []routing.Name {
 	vhost, named := r.path["vhost"]
-	key, image, c := viewer{vhost: vhost, allVHosts: !named}, weak.Make(r.image), &r.queueLists
+	key, c := viewer{vhost: vhost, allVHosts: !named}, &r.queueLists
 	if r.rights != nil {
 		key.user, key.host = r.caller.Principal, r.caller.Host
 	}
 	c.mu.Lock()
-	names, known := c.lists[key]
-	known = known && c.image == image
+	list := c.lists[key]
 	c.mu.Unlock()
-	if known {
-		return names
+	if list.image == r.image {
+		return list.names
 	}
-	names = nil
-	for topic := range r.image.TopicsByName {
-		if name, visible := r.visibleName(topic); visible {
-			names = append(names, name)
-		}
-	}
-	slices.SortFunc(names, compareNames)
+	list = queueList{r.image, r.namesAfter(list)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.image != image || len(c.lists) >= maxQueueLists {
-		c.image, c.lists = image, map[viewer][]routing.Name{}
+	if _, known := c.lists[key]; c.lists == nil || !known && len(c.lists) >= maxQueueLists {
+		c.lists = map[viewer]queueList{}
 	}
-	c.lists[key] = names
+	c.lists[key] = list
+	return list.names
+}
+
+// namesAfter returns the visible names, from the list of another image if little has changed since.
+func (r *request) namesAfter(old queueList) (names []routing.Name) {
+	var changed []string
+	known := old.image != nil && old.image.ACLs == r.image.ACLs && cluster.SameBrokerConfigs(old.image, r.image)
+	if known {
+		changed, known = cluster.ChangedNames(old.image, r.image)
+	}
+	if !known {
+		for topic := range r.image.TopicsByName {
+			if name, visible := r.visibleName(topic); visible {
+				names = append(names, name)
+			}
+		}
+		slices.SortFunc(names, compareNames)
+		return names
+	}
+	names = slices.Clone(old.names)
+	for _, topic := range changed {
+		was, _ := nameOf(old.image.Routing, topic)
+		if i, found := slices.BinarySearchFunc(names, was, compareNames); found && names[i].Topic() == topic {
+			names = slices.Delete(names, i, i+1)
+		}
+		if name, visible := r.visibleName(topic); visible && r.image.TopicsByName[topic] != nil {
+			i, _ := slices.BinarySearchFunc(names, name, compareNames)
+			names = slices.Insert(names, i, name)
+		}
+	}
 	return names
 }
