@@ -28,8 +28,8 @@ func (s *Server) openArchive() (err error) {
 	}
 	s.archive, err = archiver.Open(archiver.Config{
 		Settings: &s.config, Platform: s.platform, Machine: s.machine, Resolver: s.resolver, Logger: s.logger,
-		Leaders: s.Led, Joining: s.identity.Joining(), Notice: notice, Budget: s.storage.budget,
-		ClockAgreed: s.clockAgreed,
+		Joining: s.identity.Joining(), Notice: notice, Budget: s.storage.budget,
+		ClockAgreed: s.clockAgreed, Replicas: func() replica.Source { return s.manager.Led() },
 	})
 	if cache := s.archive.Cache(); cache != nil {
 		s.storage.disk.SetCache(cache)

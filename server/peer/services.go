@@ -44,6 +44,8 @@ const (
 	HistoryCopy   = 34 // returns a broker's history
 	Workers       = 35 // lists the clients of a broker that work for some share groups
 
+	ArchiveNews = 36 // as Archive, without the lists that the caller has
+
 	Replies = 40 // passes direct replies of AMQP to their requesters
 	Holders = 41 // tells whether a connection or a consumer of AMQP still exists
 
@@ -115,6 +117,8 @@ var services = [...]rules{
 	HistoryRound:  {"HistoryRound", 2 * time.Second, lists, liveProcess},
 	HistoryCopy:   {"HistoryCopy", 5 * time.Second, small, liveProcess},
 	Workers:       {"Workers", time.Second, lists, liveProcess},
+
+	ArchiveNews: {"ArchiveNews", time.Second, lists, liveProcess},
 
 	Replies: {"Replies", time.Minute, lists, fenced},
 	Holders: {"Holders", time.Second, small, liveProcess},

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -121,7 +123,43 @@ func (n *Node) Partition() *partition.Partition {
 // Leader returns the partition as the archive sees it.
 func (n *Node) Leader() replica.Leader {
 	n.Partition()
-	return n.manager.Leaders()[0]
+	l, _ := n.manager.Led().One(raft.GroupID{Topic: Topic()})
+	return l
+}
+
+// AddIdle adds a tiered topic with so many partitions. They elect their leaders in the background.
+func (n *Node) AddIdle(id cluster.TopicID, partitions int) {
+	topic := cluster.Topic{
+		ID: id, Name: id.String(), Partitions: slices.Repeat([]cluster.Partition{{Replicas: []raft.NodeID{1}}}, partitions),
+		Configs: map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1000"},
+	}
+	n.Image = n.Image.Apply(n.Image.Version+1, []cluster.Record{cluster.TopicCreated{Topic: topic}})
+	n.manager.Sync(n.Image)
+}
+
+// Counted returns the node's replicas, and counts each look at one of them.
+func (n *Node) Counted(visits *atomic.Int64) replica.Source {
+	led := n.manager.Led()
+	count := func(l replica.Leader) replica.Leader {
+		if visits.Add(1); l.View != nil {
+			view := l.View
+			l.View = func() replica.View { visits.Add(1); return view() }
+		}
+		return l
+	}
+	return replica.Source{
+		Feed: led.Feed,
+		All: func() (all []replica.Leader) {
+			for _, l := range led.All() {
+				all = append(all, count(l))
+			}
+			return all
+		},
+		One: func(id raft.GroupID) (replica.Leader, bool) {
+			l, leads := led.One(id)
+			return count(l), leads
+		},
+	}
 }
 
 // Trim deletes the local files that the partition no longer needs.

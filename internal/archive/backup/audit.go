@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -47,8 +48,8 @@ func (w *Writer) Audit() Audit {
 	return Audit{}
 }
 
-// auditFrom returns the time of the oldest objects that the audit checks. Expire deletes none of
-// them.
+// auditFrom returns the time of the oldest objects that the audit checks. With the present
+// retention, Expire deletes none of them.
 func (w *Writer) auditFrom(now time.Time) int64 {
 	retained := now.Add(-time.Duration(w.Retention)).Truncate(time.Hour)
 	return max(retained.UnixMilli(), now.Add(-auditWindow).UnixMilli())
@@ -58,9 +59,10 @@ func (w *Writer) auditFrom(now time.Time) int64 {
 // store: the present hour, all unchecked hours, and one older hour, round-robin.
 type auditor struct {
 	*Writer
-	hours  map[string]*auditedHour
-	from   int64  // older objects are left out
-	cursor string // the older hour that was checked last
+	hours   map[string]*auditedHour
+	from    int64  // older objects are left out
+	expired int64  // a shorter retention has deleted the objects before it; see excuseExpired
+	cursor  string // the older hour that was checked last
 	// heads are from the leases. They are nil if the cluster has been busy since they were read.
 	heads map[raft.NodeID]*lease.Progress
 }
@@ -127,7 +129,7 @@ func (a *auditor) step(ctx context.Context, now time.Time) (pages int, err error
 		}
 	}
 	a.Suspect(since) // no list proves that earlier objects are complete
-	a.from = max(a.auditFrom(now), since)
+	a.from = max(a.auditFrom(now), since, a.expired)
 	for _, head := range heads {
 		a.expect(parseNames(head.Objects))
 	}
@@ -138,8 +140,42 @@ func (a *auditor) step(ctx context.Context, now time.Time) (pages int, err error
 			return pages, err
 		}
 	}
+	if err := a.excuseExpired(ctx, now); err != nil {
+		return pages, err
+	}
 	a.conclude(now)
 	return pages, nil
+}
+
+// excuseExpired leaves out the missing objects that a shorter retention has deleted. Expire deletes the
+// oldest objects first, so they are older than that retention, and than all objects in the store.
+func (a *auditor) excuseExpired(ctx context.Context, now time.Time) error {
+	missing := a.result(now)
+	if missing.Lost == 0 || missing.Lost == a.Audit().Lost {
+		return nil
+	}
+	stored, err := readRetention(ctx, a.Store)
+	if err != nil && !store.IsLoss(err) {
+		return err
+	}
+	allowed := time.UnixMilli(stored.replacedBy(a.Retention, now.UnixMilli()).expired).Truncate(time.Hour).UnixMilli()
+	if missing.From >= allowed {
+		return nil
+	}
+	r, err := newReader(ctx, a.Store, a.Timeline)
+	if err != nil {
+		return err
+	}
+	oldest, err := r.oldest(ctx, func(name) bool { return true })
+	if err != nil && !errors.Is(err, ErrNoBackup) {
+		return err
+	}
+	if missing.From <= oldest.time { // an interrupted Expire leaves a part of a round
+		a.expired = max(a.expired, min(allowed, oldest.time+1))
+		a.from = max(a.from, a.expired)
+		a.Suspect(a.expired - 1) // the audit proves nothing about earlier snapshots
+	}
+	return nil
 }
 
 func (a *auditor) hour(hour string) *auditedHour {
@@ -298,8 +334,8 @@ func (a *auditor) compare(ctx context.Context, h *auditedHour, names []name) err
 	return nil
 }
 
-// conclude publishes the result, and asks for new snapshots after a loss.
-func (a *auditor) conclude(now time.Time) {
+// result counts the missing objects.
+func (a *auditor) result(now time.Time) *Audit {
 	result := &Audit{at: now}
 	for _, h := range a.hours {
 		for n, f := range h.objects {
@@ -312,6 +348,12 @@ func (a *auditor) conclude(now time.Time) {
 			result.To = max(result.To, n.time)
 		}
 	}
+	return result
+}
+
+// conclude publishes the result, and asks for new snapshots after a loss.
+func (a *auditor) conclude(now time.Time) {
+	result := a.result(now)
 	if result.Lost > a.Audit().Lost {
 		a.Logger.Warn("the store has lost objects of the backup: partitions that depend on them get new snapshots",
 			"objects", result.Lost, "from", FormatTime(result.From), "to", FormatTime(result.To))

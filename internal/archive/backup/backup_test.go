@@ -198,9 +198,9 @@ func TestACopyWithAShorterRetentionExpiresNothingItInherited(t *testing.T) {
 
 func TestAnUnchangedRetentionIsNotWrittenAgain(t *testing.T) {
 	f := newFixture(t)
-	f.Must(retention.write(t.Context(), f.Store))
+	f.Must(retention.write(t.Context(), f.Store, 1))
 	f.failPuts(storetest.Fault{Before: errors.New("too many versions")})
-	f.Must(retention.write(t.Context(), f.Store))
+	f.Must(retention.write(t.Context(), f.Store, 1))
 }
 
 func TestExpiryKeepsTheLastBackupOfAPartition(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"balsa/internal/archive/catalog"
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/replica"
+	"balsa/internal/timers"
 	"balsa/log"
 )
 
@@ -35,7 +36,12 @@ type chain struct {
 	planned  bool         // planSnapshots has seen the chain
 	previous catalog.Mark // mark after the last round
 	// provenSince is the first of an unbroken series of rounds in which the backup was whole.
-	provenSince int64
+	provenSince   int64
+	lacksSegments bool // Config.LacksSegments in the last round
+	vouched       bool // a round has listed the group as current
+
+	quiet  int // rounds since the chain was woken
+	wakeUp timers.Timer
 }
 
 // newChain continues at the partition's replicated mark. A coordinator shard has none, because its
@@ -48,6 +54,13 @@ func newChain(l replica.Leader, archive uint64) *chain {
 		}
 	}
 	return c
+}
+
+// hadEarlierLeader reports whether another epoch may have objects in the backup. The first entry of a
+// log is the group's configuration, which no leader has written.
+func (c *chain) hadEarlierLeader() bool {
+	epochs := c.Log.Epochs()
+	return c.Log.FirstIndex() > 1 || len(epochs) == 0 || epochs[len(epochs)-1].Index > 2
 }
 
 // usable reports whether further entries can be added to the backup.
@@ -152,14 +165,19 @@ const (
 	markInterval = 15_000
 )
 
-// replicateMark proposes a mark now and then. It does not wait: with an older mark the next
-// leader only uploads some entries again.
-func (c *chain) replicateMark(m catalog.Mark, now int64) {
+// isMarkDue reports whether a mark would save the next leader enough.
+func (c *chain) isMarkDue(m catalog.Mark) bool {
 	saved := m.BytesSince - c.marked.BytesSince
 	if m.SnapshotTime != c.marked.SnapshotTime {
 		saved = m.SnapshotBytes + m.BytesSince
 	}
-	if c.View != nil && m.Archive != 0 && saved >= markBytes && now-c.marked.Time >= markInterval {
+	return c.View != nil && m.Archive != 0 && saved >= markBytes
+}
+
+// replicateMark proposes a mark now and then. It does not wait: with an older mark the next
+// leader only uploads some entries again.
+func (c *chain) replicateMark(m catalog.Mark, now int64) {
+	if c.isMarkDue(m) && now-c.marked.Time >= markInterval {
 		c.marked = m
 		c.Propose(catalog.SetMark(m))
 	}

@@ -14,6 +14,7 @@ import (
 	"balsa/internal/archive/archivetest"
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/lease"
+	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
 	"balsa/internal/archive/store/storetest"
 	"balsa/log"
@@ -31,6 +32,8 @@ type fixture struct {
 	writer  *Writer
 	auditor *auditor
 	now     time.Time
+	deposed bool // see depose
+	visits  atomic.Int64
 }
 
 // testLease writes the lease of node 1 at each change, behind the back of the store's faults.
@@ -65,13 +68,28 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 func (f *fixture) newWriter() {
 	f.writer = NewWriter(Config{
 		Store: f.opened, Archive: f.claim.ID(), Timeline: TimelineOf(f.claim), Node: 1, Retention: retention, Lease: f.lease,
-		Leaders: f.Manager().Leaders, PlanCut: func(time.Time) {}, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
-		Metadata:      func(context.Context, bool) *cluster.Image { return f.Image },
+		Journal: new(Journal), PlanCut: func(time.Time) {}, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
+		Led:           f.Counted(&f.visits).Without(func(replica.Leader) bool { return f.deposed }),
+		Metadata:      func(context.Context, bool) *cluster.Image { return f.observed(f.Image) },
 		IsTiered:      func(_ *cluster.Image, t *cluster.Topic) bool { return t.Configs["remote.storage.enable"] == "true" },
 		LacksSegments: func(raft.GroupID) bool { return false },
 		Idle:          func() bool { return false },
 	})
 	f.auditor = &auditor{Writer: f.writer, hours: map[string]*auditedHour{}}
+}
+
+// observed passes an image to the journal, unless that has it.
+func (f *fixture) observed(image *cluster.Image) *cluster.Image {
+	if j := f.writer.Journal; j.Changed() == 0 || j.image != image {
+		j.Restored(image)
+	}
+	return image
+}
+
+// depose sets whether the writer sees its node as a follower.
+func (f *fixture) depose(deposed bool) {
+	f.deposed = deposed
+	f.Leader().Bell.Moved()
 }
 
 // audit takes a step of the audit.

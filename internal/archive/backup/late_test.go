@@ -8,7 +8,6 @@ import (
 	"balsa/internal/archive/archivetest"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/object"
-	"balsa/internal/archive/replica"
 )
 
 // roundOfAnotherNode writes an empty round of node 2.
@@ -113,7 +112,7 @@ func TestARoundNamesTheGroupsThatItLacks(t *testing.T) {
 func TestAGroupStaysLateUntilItHasCaughtUp(t *testing.T) {
 	for name, then := range map[string]func(*fixture){
 		"rounds are skipped": func(f *fixture) { f.now = f.now.Add(5 * Period) },
-		"it has no leader":   func(f *fixture) { f.writer.Leaders = func() []replica.Leader { return nil } },
+		"it has no leader":   func(f *fixture) { f.depose(true) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
@@ -184,7 +183,7 @@ func TestAFormerLeaderWritesItsLastEntries(t *testing.T) {
 	f := newFixture(t)
 	f.round()
 	f.Fill(2)
-	f.writer.Leaders = func() []replica.Leader { return nil } // and the election takes some rounds
+	f.depose(true) // and the election takes some rounds
 	point, want := f.round(), f.all()
 	f.Fill(1)
 	f.round()

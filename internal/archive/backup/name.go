@@ -3,6 +3,7 @@ package backup
 import (
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,7 +24,8 @@ const (
 	kindEntries   kind = "entries"   // entriesTable, and the chunks that it lists
 	kindSnapshots kind = "snapshots" // snapshotsTable, and the chunks of small snapshots
 	kindChunks    kind = "chunks"    // chunks of a large snapshot, without a table
-	kindMetadata  kind = "metadata"  // metadataTable
+	kindMetadata  kind = "metadata"  // metadataTable and tieredTable, or changesTable
+	kindIndex     kind = "index"     // indexTable
 )
 
 // name names an object. Names sort by time, and the parts of one round in their order.
@@ -61,10 +63,14 @@ func parseNames(bases []string) (names []name) {
 // parseName is the inverse of base.
 func parseName(base string) (n name, ok bool) {
 	stem, suffix, _ := strings.Cut(base, ".")
-	if _, err := fmt.Sscanf(stem, "%d-%d-%d-%x", &n.time, &n.node, &n.part, &n.nonce); err != nil {
-		return name{}, false
+	var numbers [4]int64 // fmt.Sscanf would take seconds for the names of a week
+	for i, radix := range [...]int{10, 10, 10, 16} {
+		var number string
+		number, stem, _ = strings.Cut(stem, "-")
+		numbers[i], _ = strconv.ParseInt(number, radix, 64) // the comparison below fails too
 	}
-	for _, n.kind = range [...]kind{kindEntries, kindSnapshots, kindChunks, kindMetadata} {
+	n = name{time: numbers[0], node: raft.NodeID(numbers[1]), part: int32(numbers[2]), nonce: uint32(numbers[3])}
+	for _, n.kind = range [...]kind{kindEntries, kindSnapshots, kindChunks, kindMetadata, kindIndex} {
 		if suffix == string(n.kind) {
 			return n, n.base() == base
 		}

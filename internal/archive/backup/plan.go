@@ -31,7 +31,8 @@ type Plan struct {
 	reader   *Reader
 	wanted   func(*cluster.Topic) bool
 	required []string      // the topics that Image must have
-	since    int64         // the time of the oldest object that is needed
+	since    int64         // the time from which all objects are needed
+	copyTime int64         // that of the full copy of the metadata, which may be earlier
 	listed   map[name]bool // the needed objects that a round or a lease lists
 }
 
@@ -92,15 +93,13 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Top
 	}
 	earlier, err := r.Version(ctx, point-youth.Milliseconds())
 	if errors.Is(err, ErrNoBackup) { // the backup itself is young, so its oldest version counts
-		for v, failure := range r.Versions(ctx, point) {
-			earlier, err = v, failure
-		}
+		earlier, err = r.firstVersion(ctx, point)
 	}
 	if err != nil {
 		return nil, err
 	}
 	p := &Plan{Point: point, Image: now.Image, Tiered: now.Tiered, reader: r, since: now.Time, listed: map[name]bool{}}
-	p.Missing, p.wanted = slices.Clone(r.missing), wanted
+	p.Missing, p.wanted, p.copyTime = slices.Clone(r.missing), wanted, now.copyTime
 	for _, t := range now.Image.Topics {
 		for n := 0; n < len(t.Partitions) && wanted(t); n++ {
 			_, old := earlier.Image.Partition(t.ID, int32(n))

@@ -15,7 +15,6 @@ import (
 	"balsa/internal/archive/store"
 	"balsa/internal/wire"
 	"balsa/raft"
-	"balsa/server/cluster"
 )
 
 // ErrNoBackup means that the store has no backup, or none for the time that was asked for.
@@ -34,6 +33,7 @@ type Reader struct {
 	// damaged are the objects that could not be read. A failed upload may leave one in some stores,
 	// so it is a loss only if a later round lists it.
 	damaged map[name]error
+	cached  []*series // the last used last
 
 	// Set by NewReader.
 	timelines []Timeline
@@ -168,54 +168,18 @@ func (r *Reader) Point(ctx context.Context, at int64) (int64, error) {
 	return point, err
 }
 
-// First returns the time of the oldest metadata, in ms since 1970. No restore goes further back.
-func (r *Reader) First(ctx context.Context) (int64, error) {
+// oldest returns the first object that matches. The error may be ErrNoBackup.
+func (r *Reader) oldest(ctx context.Context, matches func(name) bool) (name, error) {
 	for _, hour := range r.hours {
 		names, err := r.list(ctx, hour)
 		if err != nil {
-			return 0, err
+			return name{}, err
 		}
-		if i := slices.IndexFunc(names, func(n name) bool { return n.kind == kindMetadata }); i >= 0 {
-			return names[i].time, nil
-		}
-	}
-	return 0, ErrNoBackup
-}
-
-// Version is the cluster's metadata from a time on.
-type Version struct {
-	Image *cluster.Image
-	Time  int64 // ms since 1970
-	// Tiered are the topics that were tiered. Release b9896ac does not record them.
-	Tiered []cluster.TopicID
-}
-
-// Versions iterates over the metadata up to a time, the newest first. An error ends it.
-func (r *Reader) Versions(ctx context.Context, to int64) iter.Seq2[Version, error] {
-	return func(yield func(Version, error) bool) {
-		for read := range readAhead(ctx, r.backward(ctx, kindMetadata, to), aheadObjects, r.metadata) {
-			if r.skipDamaged(read.key, read.err) {
-				continue
-			}
-			if !yield(read.value, read.err) || read.err != nil {
-				return
-			}
+		if i := slices.IndexFunc(names, matches); i >= 0 {
+			return names[i], nil
 		}
 	}
-}
-
-// Version returns the metadata at a time. The error may be ErrNoBackup.
-func (r *Reader) Version(ctx context.Context, at int64) (Version, error) {
-	for n, err := range r.backward(ctx, kindMetadata, at) {
-		var v Version
-		if err == nil {
-			v, err = r.metadata(ctx, n)
-		}
-		if !r.skipDamaged(n, err) {
-			return v, err
-		}
-	}
-	return Version{}, ErrNoBackup
+	return name{}, ErrNoBackup
 }
 
 // skipDamaged reports whether err says that an object is damaged or gone, and notes that.
@@ -224,25 +188,6 @@ func (r *Reader) skipDamaged(n name, err error) bool {
 		r.damaged[n] = err
 	}
 	return store.IsLoss(err)
-}
-
-func (r *Reader) metadata(ctx context.Context, n name) (Version, error) {
-	body, whole, err := r.store.Get(ctx, r.timeline.path(n), 0, store.ToEnd)
-	if err != nil {
-		return Version{}, err
-	}
-	defer func() { _ = body.Close() }()
-	var table metadataTable
-	var tiered tieredTable
-	_, size, err := object.ReadTable(body, &table)
-	if err == nil && size < whole {
-		_, _, err = object.ReadTable(body, &tiered)
-	}
-	if err != nil {
-		return Version{}, fmt.Errorf("read %s: %w", r.timeline.path(n), err)
-	}
-	image, err := cluster.RestoreImage(table.image)
-	return Version{image, n.time, tiered.topics}, err
 }
 
 // table reads the table at the start of an object, and returns its size and the object's.

@@ -23,6 +23,15 @@ type Report struct {
 	// MetadataSince and Topics are the controller's proof for the metadata. It includes the audit.
 	MetadataSince int64 // 0: there is none
 	Topics        []TopicProof
+
+	// Lists identifies Groups, LacksSegments and Topics, which stay the same while no group or topic comes
+	// or goes. 0: unknown. It is not among the Fields.
+	Lists uint64
+}
+
+// ShareLists gives a new Report the lists of an earlier one.
+func (r *Report) ShareLists(earlier *Report) {
+	r.Lists, r.Groups, r.LacksSegments, r.Topics = earlier.Lists, earlier.Groups, earlier.LacksSegments, earlier.Topics
 }
 
 // GroupProof is a group that the node leads.
@@ -91,4 +100,64 @@ func Confirm(reports []*Report) (point int64, lacking []raft.GroupID) {
 		}
 	}
 	return point, lacking
+}
+
+// Confirmer is Confirm for a caller that asks again and again. It looks at the groups only if the lists
+// have changed, or if the newest rounds cannot be confirmed. The zero value is ready.
+type Confirmer struct {
+	reports map[uint64]*Report // of the last look, by their Lists
+	point   int64
+	lacking []raft.GroupID
+	// since is the latest Since in the lists.
+	since int64
+}
+
+// Confirm returns the result of the function Confirm, or a point that is one round earlier.
+func (c *Confirmer) Confirm(reports []*Report) (point int64, lacking []raft.GroupID) {
+	reports = slices.DeleteFunc(slices.Clone(reports), func(r *Report) bool { return len(r.Rounds) == 0 })
+	sameLists, sameRounds := len(reports) == len(c.reports), true
+	for _, r := range reports {
+		last := c.reports[r.Lists]
+		sameLists = sameLists && r.Lists != 0 && last != nil
+		sameRounds = sameRounds && sameLists && last.MetadataSince == r.MetadataSince && slices.Equal(last.Rounds, r.Rounds)
+	}
+	if sameLists && sameRounds {
+		return c.point, c.lacking
+	}
+	if c.point = 0; sameLists && len(c.lacking) == 0 {
+		c.point = commonRound(reports, c.since)
+	}
+	if c.point == 0 {
+		c.point, c.lacking = Confirm(reports)
+		c.since = latestSince(reports)
+	}
+	c.reports = make(map[uint64]*Report, len(reports))
+	for _, r := range reports {
+		c.reports[r.Lists] = r
+	}
+	return c.point, c.lacking
+}
+
+// commonRound returns one of a controller's last two rounds if all reports have it, and it is not before
+// since. Otherwise it returns 0.
+func commonRound(reports []*Report, since int64) (point int64) {
+	for _, controller := range reports {
+		for _, at := range controller.Rounds[max(len(controller.Rounds)-2, 0):] {
+			lacks := func(r *Report) bool { return !slices.Contains(r.Rounds, at) }
+			if controller.MetadataSince != 0 && at >= max(since, controller.MetadataSince) &&
+				!slices.ContainsFunc(reports, lacks) {
+				point = max(point, at)
+			}
+		}
+	}
+	return point
+}
+
+func latestSince(reports []*Report) (since int64) {
+	for _, r := range reports {
+		for _, g := range r.Groups {
+			since = max(since, g.Since)
+		}
+	}
+	return since
 }

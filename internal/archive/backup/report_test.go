@@ -8,7 +8,6 @@ import (
 
 	"balsa/internal/archive/archivetest"
 	"balsa/internal/archive/object"
-	"balsa/internal/archive/replica"
 	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -68,11 +67,11 @@ func TestTheProofCoversATopicThatIsCreatedDuringTheRound(t *testing.T) {
 		if confirm {
 			image = f.Image
 		}
-		return image
+		return f.observed(image)
 	}
-	f.writer.Leaders = func() []replica.Leader { return nil }
+	f.depose(true)
 	f.round()
-	f.writer.Leaders = f.Manager().Leaders
+	f.depose(false)
 	whole := f.round()
 	if point := f.confirmed(); point != 0 {
 		_, plan := f.restore(point)
@@ -85,7 +84,7 @@ func TestTheProofCoversATopicThatIsCreatedDuringTheRound(t *testing.T) {
 
 func TestThePointStopsWithoutProof(t *testing.T) {
 	for name, fault := range map[string]func(*fixture){
-		"the partition has no leader": func(f *fixture) { f.writer.Leaders = func() []replica.Leader { return nil } },
+		"the partition has no leader": func(f *fixture) { f.depose(true) },
 		"a segment is lost":           func(f *fixture) { f.writer.LacksSegments = func(raft.GroupID) bool { return true } },
 		"a clock was ahead":           func(f *fixture) { f.writer.last += time.Minute.Milliseconds() },
 		"its log is damaged":          func(f *fixture) { f.Fill(1); f.DamageLog() },

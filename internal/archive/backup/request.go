@@ -69,6 +69,9 @@ func (q *Request) Plan(ctx context.Context) (*Plan, error) {
 	p, err := r.Plan(ctx, point, func(t *cluster.Topic) bool {
 		return t.Internal() || len(q.Topics) == 0 || slices.Contains(q.Topics, t.Name)
 	})
+	if errors.Is(err, ErrNoBackup) {
+		return nil, r.explainNoPoint(ctx, q.At)
+	}
 	if err == nil {
 		err = p.require(q.Topics)
 	}
@@ -86,15 +89,15 @@ func (r *Reader) Span(ctx context.Context) (from, to int64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	retention, err := ReadRetention(ctx, r.store)
+	stored, err := readRetention(ctx, r.store)
 	if err != nil {
 		return 0, 0, err
 	}
 	if next, ok := r.nextTimeline(); ok { // a rival may have written for some seconds more
 		to = min(to, next.Began-1)
 	}
-	if from, err = r.First(ctx); retention > 0 {
-		from = max(from, to-time.Duration(retention).Milliseconds())
+	if from, err = r.First(ctx); stored.retention > 0 {
+		from = max(from, to-time.Duration(stored.retention).Milliseconds(), min(stored.expired, to))
 	}
 	return from, to, err
 }

@@ -34,28 +34,64 @@ func (r *Retention) Fields(f *wire.Fields) {
 	wire.Int(f, r)
 }
 
-// write stores the retention, unless the store has it: some buckets limit the versions of an object.
-func (r Retention) write(ctx context.Context, s store.Store) error {
-	if stored, err := ReadRetention(ctx, s); err == nil && stored == r {
-		return nil
+// storedRetention is the object retentionName.
+type storedRetention struct {
+	retention Retention
+	// expired is the time up to which an earlier, shorter retention has allowed Expire to delete, in ms
+	// since 1970; 0 if there was none.
+	expired int64
+}
+
+// expiredTable follows the retention in its object. Release 0.5 neither writes nor reads it.
+type expiredTable struct{ upTo *int64 }
+
+// Fields implements wire.Message.
+func (t expiredTable) Fields(f *wire.Fields) {
+	f.Version(tableVersion)
+	wire.Int(f, t.upTo)
+}
+
+// replacedBy returns the object after a change to another retention at a time.
+func (s storedRetention) replacedBy(r Retention, at int64) storedRetention {
+	if 0 < s.retention && s.retention < r {
+		s.expired = max(s.expired, at-time.Duration(s.retention).Milliseconds())
 	}
-	return object.Put(ctx, s, retentionName, withTable(&r, nil))
+	return storedRetention{r, s.expired}
+}
+
+// write stores the retention, unless the store has it: some buckets limit the versions of an object.
+func (r Retention) write(ctx context.Context, s store.Store, at int64) error {
+	stored, err := readRetention(ctx, s)
+	if err != nil && !store.IsLoss(err) || stored.retention == r {
+		return err
+	}
+	stored = stored.replacedBy(r, at)
+	return object.Put(ctx, s, retentionName, withTable(&r, withTable(expiredTable{&stored.expired}, nil)))
 }
 
 // ReadRetention returns the retention of the backup in a store; 0 if there is no backup.
-func ReadRetention(ctx context.Context, s store.Store) (r Retention, err error) {
+func ReadRetention(ctx context.Context, s store.Store) (Retention, error) {
+	stored, err := readRetention(ctx, s)
+	return stored.retention, err
+}
+
+func readRetention(ctx context.Context, s store.Store) (stored storedRetention, err error) {
 	const maxBytes = 1 << 10
 	b, err := store.ReadAll(ctx, s, retentionName, maxBytes)
 	if errors.Is(err, store.ErrNotFound) {
-		return 0, nil
+		return stored, nil
 	}
+	tables := bytes.NewReader(b)
 	if err == nil {
-		_, _, err = object.ReadTable(bytes.NewReader(b), &r)
+		_, _, err = object.ReadTable(tables, &stored.retention)
+	}
+	if err == nil && tables.Len() > 0 {
+		_, _, err = object.ReadTable(tables, expiredTable{&stored.expired})
 	}
 	if err != nil {
-		return 0, fmt.Errorf("read %s: %w", retentionName, err)
+		return storedRetention{}, fmt.Errorf("read %s: %w", retentionName, err)
 	}
-	return r, nil
+	return stored, nil
 }
 
 // ExpiryInterval returns how often one node of the cluster should call Expire.
@@ -81,7 +117,8 @@ func (r Retention) Expire(ctx context.Context, s store.Store, present Timeline, 
 	if err != nil {
 		return err
 	}
-	expired, _ := slices.BinarySearch(reader.hours, hourOf(plan.since-clockSlack.Milliseconds()))
+	needed := min(plan.since, plan.copyTime) - clockSlack.Milliseconds()
+	expired, _ := slices.BinarySearch(reader.hours, hourOf(needed))
 	if err := reader.deleteHours(ctx, reader.hours[:expired]); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
-	"balsa/server/cluster"
 )
 
 const (
@@ -88,25 +87,6 @@ func (t *snapshotsTable) Fields(f *wire.Fields) {
 			chunkFields(f, &e.chunks)
 		})
 	})
-}
-
-// metadataTable is an object with the cluster's metadata.
-type metadataTable struct{ image []byte }
-
-// Fields implements wire.Message.
-func (t *metadataTable) Fields(f *wire.Fields) {
-	f.Version(tableVersion)
-	f.Rest(&t.image)
-}
-
-// tieredTable follows a metadataTable. It has the topics that are tiered, because the setting
-// archive-after decides that too, and the metadata lacks it.
-type tieredTable struct{ topics []cluster.TopicID }
-
-// Fields implements wire.Message.
-func (t *tieredTable) Fields(f *wire.Fields) {
-	f.Version(tableVersion)
-	wire.ListOrNil(f, &t.topics, uint64(len(cluster.TopicID{})), func(id *cluster.TopicID) { wire.ID(f, id) })
 }
 
 func groupFields(f *wire.Fields, id *raft.GroupID) {

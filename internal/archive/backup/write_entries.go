@@ -54,25 +54,35 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 		}
 	}()
 	before, open := w.ledger.list(at)
-	var current []raft.GroupID
+	var current []*chain
 	var behind []section
-	point := false
+	point, vouchDue := false, w.isVouchDue(at)
 	for _, c := range chains {
 		wasBehind := c.behind
 		if c.behind = c.staysBehind(runs[c]); c.behind {
 			behind = append(behind, section{id: c.ID})
 		}
 		caughtUp := wasBehind && c.isCurrent() // by a snapshot; entries speak for themselves
-		if caughtUp || w.isVouchDue(at) && (c.current || c.isCurrent()) {
-			current = append(current, c.ID)
+		if caughtUp || (vouchDue || !c.vouched) && (c.current || c.isCurrent()) {
+			current = append(current, c)
 		}
 		point = point || wasBehind || c.behind
+	}
+	if vouchDue {
+		for id, c := range w.chains {
+			if w.awake[id] == nil {
+				current = append(current, c)
+			}
+		}
 	}
 	if len(runs) == 0 && !open && len(current) == 0 && !point {
 		return err
 	}
 	bundles := pack(runs)
-	bundles[0].table.before, bundles[0].table.current = before, current
+	bundles[0].table.before = before
+	for _, c := range current {
+		bundles[0].table.current = append(bundles[0].table.current, c.ID)
+	}
 	bundles[0].table.sections, bundles[0].point = append(bundles[0].table.sections, behind...), point
 	var uploads errgroup.Group
 	uploads.SetLimit(uploadConcurrency)
@@ -83,8 +93,13 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 		})
 	}
 	err = errors.Join(err, uploads.Wait())
-	if advance(bundles, chains, at); len(current) > 0 && bundles[0].err == nil {
-		w.vouched = at
+	if advance(bundles, chains, at); bundles[0].err == nil {
+		for _, c := range current {
+			c.vouched = true
+		}
+		if vouchDue && len(current) > 0 {
+			w.vouched = at
+		}
 	}
 	return err
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"balsa/internal/archive/object"
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
+	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -34,12 +34,12 @@ type Config struct {
 	Node      raft.NodeID
 	Retention Retention
 	Lease     Lease
-	// Leaders returns the replicas that this node leads.
-	Leaders func() []replica.Leader
-	PlanCut func(time.Time) // raft.Host.PlanCut
+	Led       replica.Source
+	PlanCut   func(time.Time) // raft.Host.PlanCut
 	// Metadata returns the latest metadata if this node leads its group, and else nil. With confirm
 	// it first makes sure that there is no later leader.
 	Metadata func(ctx context.Context, confirm bool) *cluster.Image
+	Journal  *Journal // observes the same metadata
 	IsTiered func(*cluster.Image, *cluster.Topic) bool
 	// LacksSegments reports whether the store has lost segments of a partition that no disk has.
 	LacksSegments func(raft.GroupID) bool
@@ -60,21 +60,21 @@ type Writer struct {
 	Config
 
 	// Used by the goroutine of Run only.
-	chains   map[raft.GroupID]*chain
-	last     int64 // the time of the last round; see timeOf
-	unsure   bool  // the store may have later times than last
-	vouched  int64 // the time of the last round that listed the current groups
-	failure  error // of the present round's snapshots
-	metadata struct {
-		leads               bool
-		version             uint64
-		topics              map[cluster.TopicID]*cluster.Topic // of that version
-		time, retentionTime int64
-	}
-	proof    prover
-	large    sync.WaitGroup // the goroutines that write large snapshots
-	finished chan largeResult
-	copying  int // their number
+	watch     replica.Watch
+	chains    map[raft.GroupID]*chain
+	awake     map[raft.GroupID]*chain // those that take part in rounds; see follow.go
+	wakeUps   timers.Heap             // of the others
+	suspected int64                   // suspectUpTo when all chains were last woken
+	controls  bool                    // the node was the controller in the last round
+	last      int64                   // the time of the last round; see timeOf
+	unsure    bool                    // the store may have later times than last
+	vouched   int64                   // the time of the last round that listed all current groups
+	failure   error                   // of the present round's snapshots
+	metadata  storedMetadata
+	proof     prover
+	large     sync.WaitGroup // the goroutines that write large snapshots
+	finished  chan largeResult
+	copying   int // their number
 
 	ledger      ledger
 	prepare     chan chan struct{} // see PrepareStop
@@ -90,6 +90,7 @@ func NewWriter(c Config) *Writer {
 	progress := c.Lease.Progress()
 	w := &Writer{
 		Config: c, chains: map[raft.GroupID]*chain{}, last: max(progress.Last, c.Timeline.Began), unsure: true,
+		watch: replica.Watch{Source: c.Led}, awake: map[raft.GroupID]*chain{},
 		finished: make(chan largeResult, largeConcurrency), prepare: make(chan chan struct{}),
 	}
 	for _, n := range parseNames(progress.Objects) {
@@ -125,6 +126,7 @@ func (w *Writer) Run(ctx context.Context) {
 	auditing.Go(func() { w.runAudit(ctx) })
 	defer auditing.Wait()
 	defer w.large.Wait()
+	defer w.watch.Close()
 	next := nextRound(time.Now())
 	w.PlanCut(next)
 	for w.sleepUntil(ctx, next.Add(-snapshotLead)) {
@@ -173,6 +175,8 @@ func (w *Writer) PrepareStop(ctx context.Context) {
 // Finish writes a last round after Run, so that the backup of a stopped cluster lacks nothing. The
 // error says why it does lack something.
 func (w *Writer) Finish(ctx context.Context) error {
+	defer w.watch.Close()
+	w.wakeAll() // the watch has missed what happened since Run
 	w.PlanCut(time.Now().Add(time.Hour))
 	w.last = max(w.last, w.ledger.last()) // a snapshot belongs to a round that has not come
 	now := time.UnixMilli(max(time.Now().UnixMilli(), w.last+1))
@@ -181,39 +185,18 @@ func (w *Writer) Finish(ctx context.Context) error {
 	chains := w.follow()
 	err := w.round(ctx, now, chains)
 	err = cmp.Or(err, w.round(ctx, time.UnixMilli(w.last+1), nil)) // a reader leaves out the last round
+	w.endMetadata(ctx)
 	if i := slices.IndexFunc(chains, func(c *chain) bool { return c.behind }); i >= 0 && err == nil {
 		err = fmt.Errorf("the backup of %s has not caught up", chains[i].Name)
 	}
 	return err
 }
 
-// follow returns the chains of the groups that this node leads, or has led since the last round.
-// They are cut at the planned time.
-func (w *Writer) follow() []*chain {
-	w.takeLarge()
-	for _, c := range w.chains {
-		c.givenUp = true
-	}
-	for _, l := range w.Leaders() {
-		c := w.chains[l.ID]
-		if c == nil || c.Epoch != l.Epoch {
-			c = newChain(l, w.Archive)
-			w.last, w.unsure, w.vouched = max(w.last, c.mark.Time), true, 0
-		}
-		w.chains[l.ID], c.givenUp = c, false
-	}
-	chains := slices.Collect(maps.Values(w.chains))
-	for _, c := range chains {
-		c.cut = c.Group.Cut()
-		c.check()
-	}
-	return chains
-}
-
 // round writes the entries up to a cut, and the metadata.
 func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) error {
 	image := w.Metadata(ctx, false)
-	w.unsure, w.metadata.leads = w.unsure || image != nil && !w.metadata.leads, image != nil
+	changed := w.Journal.Changed()
+	w.unsure, w.controls = w.unsure || image != nil && !w.controls, image != nil
 	err := w.observe(ctx, cut)
 	if err == nil {
 		w.last = w.timeOf(cut)
@@ -224,18 +207,20 @@ func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) erro
 		work.Wait()
 		err = errors.Join(err, metadataErr, w.failure)
 		w.ledger.publish(w.Lease)
-		w.prove(cut.UnixMilli(), chains, image)
+		w.prove(cut.UnixMilli(), chains, image, changed)
 	}
 	waiting := 0
 	for _, c := range chains {
 		if c.givenUp {
-			delete(w.chains, c.ID)
+			w.drop(c)
 			continue
 		}
 		// The next leader relies on the objects behind a mark, so a round must have listed them.
-		if w.ledger.isListed(c.previous.Time) {
+		listed := w.ledger.isListed(c.previous.Time)
+		if listed {
 			c.replicateMark(c.previous, w.last)
 		}
+		settled := err == nil && listed && c.previous == c.mark
 		if c.previous, c.current = c.mark, c.isCurrent(); c.current {
 			c.Group.KeepFrom(c.last()+1, keepEntries)
 		}
@@ -244,46 +229,18 @@ func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) erro
 		}
 		if damage := c.damage.Load(); damage != nil {
 			w.Health.Report(health.Backup, c.Name, *damage)
+		} else if settled {
+			w.mayRest(c)
 		}
 	}
 	w.waiting.Store(int64(waiting))
+	w.wakeUps.Expire(time.UnixMilli(max(w.last, cut.UnixMilli())))
 	return err
 }
 
 // keepEntries is how long a log keeps the entries for the next round from deletion and compaction.
 // A backup that is behind keeps none, so it cannot fill the disk.
 const keepEntries = 4 * Period
-
-// writeMetadata writes the metadata if this node leads its group, and it has changed or is old.
-func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Image) error {
-	last := &w.metadata
-	suspectUpTo := w.suspectUpTo.Load()
-	suspect := last.time <= suspectUpTo && suspectUpTo < at
-	old := suspect || at-last.time >= w.Retention.snapshotAge().Milliseconds()
-	if image == nil || image.Version == last.version && !old {
-		return nil
-	}
-	if image = w.Metadata(ctx, true); image == nil {
-		return nil
-	}
-	var tiered tieredTable
-	for id, t := range image.Topics {
-		if w.IsTiered(image, t) {
-			tiered.topics = append(tiered.topics, id)
-		}
-	}
-	parts := withTable(&metadataTable{image.BackupSnapshot()}, withTable(&tiered, nil))
-	err := w.put(ctx, newName(at, w.Node, 0, kindMetadata), parts)
-	if err == nil && (suspect || at-last.retentionTime >= w.Retention.snapshotAge().Milliseconds()) {
-		if err = w.Retention.write(ctx, w.Store); err == nil {
-			last.retentionTime = at
-		}
-	}
-	if err == nil {
-		last.version, last.topics, last.time = image.Version, image.Topics, at
-	}
-	return err
-}
 
 // paceTime is the longest time over which an upload is spread. The backup is that much further
 // behind, and reading the object back may take as long again.

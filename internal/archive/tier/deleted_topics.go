@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -15,9 +16,41 @@ import (
 const deletedPrefix = "deleted-"
 
 // MarkTopics writes a marker into the folder of each topic that is gone, unless it has one. The
-// caller needs evidence for that: the record of the deletion, or an operator's promotion. found says
-// that one of them has a folder.
-func MarkTopics(ctx context.Context, s store.Store, timeline int, gone func([16]byte) bool) (found bool, err error) {
+// caller needs evidence for that, such as an operator's promotion.
+func MarkTopics(ctx context.Context, s store.Store, timeline int, gone func([16]byte) bool) error {
+	_, err := eachUnmarked(ctx, s, timeline, gone, func(topic [16]byte) error {
+		return marker{time.Now().UnixMilli(), timeline}.put(ctx, s, markerPrefix(topic))
+	})
+	return err
+}
+
+// MarkDeleted is MarkTopics for the topics whose deletion this node has seen. since has the date of
+// each, in ms since 1970. If the store refuses a marker that is older than the grace time, MarkDeleted
+// deletes the topic's segments itself. found says that one of the topics has a folder. The error names
+// a refused marker, so the caller must keep the evidence and try again.
+func (t *Tier) MarkDeleted(ctx context.Context, since map[[16]byte]int64) (found bool, err error) {
+	var refused error
+	grace := sync.OnceValues(func() (time.Duration, error) { return t.grace(ctx) })
+	gone := func(topic [16]byte) bool { return since[topic] != 0 }
+	found, err = eachUnmarked(ctx, t.Store, t.Timeline, gone, func(topic [16]byte) error {
+		failure := marker{since[topic], t.Timeline}.put(ctx, t.Store, markerPrefix(topic))
+		if failure == nil {
+			return nil
+		}
+		refused = failure
+		_, err := t.deleteTopic(ctx, catalog.TopicFolder(topic), since[topic], grace)
+		return err
+	})
+	return found, cmp.Or(err, refused)
+}
+
+func markerPrefix(topic [16]byte) string { return catalog.TopicFolder(topic) + "/" + deletedPrefix }
+
+// eachUnmarked calls mark for each topic that is gone, and has objects but no marker. found says that
+// a topic that is gone has a folder.
+func eachUnmarked(
+	ctx context.Context, s store.Store, timeline int, gone func([16]byte) bool, mark func([16]byte) error,
+) (found bool, err error) {
 	folders, err := s.List(ctx, catalog.Root)
 	for i := 0; i < len(folders) && err == nil; i++ {
 		topic, ok := catalog.ParseTopicFolder(folders[i])
@@ -29,7 +62,7 @@ func MarkTopics(ctx context.Context, s store.Store, timeline int, gone func([16]
 		names, err = s.List(ctx, catalog.TopicFolder(topic))
 		// Some stores list a folder for a while after its last object has gone.
 		if _, marked := deletedAt(names, timeline); err == nil && !marked && len(names) > 0 {
-			err = putMarker(ctx, s, catalog.TopicFolder(topic)+"/"+deletedPrefix, timeline)
+			err = mark(topic)
 		}
 	}
 	return found, err
@@ -78,8 +111,19 @@ func (t *Tier) SweepTopics(ctx context.Context, exists func(topic [16]byte) bool
 func (t *Tier) sweepTopic(ctx context.Context, folder string, grace func() (time.Duration, error)) (time.Time, error) {
 	names, err := t.Store.List(ctx, folder)
 	since, marked := deletedAt(names, t.Timeline)
-	if err != nil || !marked || t.isFrozen(since) {
+	if err != nil || !marked {
 		return time.Time{}, err
+	}
+	return t.deleteTopic(ctx, folder, since, grace)
+}
+
+// deleteTopic deletes a folder if the grace time from since on has passed. Otherwise it returns the
+// end of that time; zero during a freeze.
+func (t *Tier) deleteTopic(
+	ctx context.Context, folder string, since int64, grace func() (time.Duration, error),
+) (time.Time, error) {
+	if t.isFrozen(since) {
+		return time.Time{}, nil
 	}
 	wait, err := grace()
 	if due := t.deletable(since, wait); err != nil || !t.hasCome(due) {

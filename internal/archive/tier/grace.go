@@ -11,6 +11,9 @@ import (
 
 // marker is an empty object that dates the evidence for a deletion. It outlasts leaders, so the
 // grace time does not begin anew with each. It counts only in the timeline that wrote it.
+//
+// A full store may refuse even an empty object. The node with the evidence then keeps the date in
+// memory, and deletes when the grace time has passed.
 type marker struct {
 	time     int64 // ms since 1970
 	timeline int
@@ -31,9 +34,9 @@ func parseMarker(text string) (m marker, ok bool) {
 	return m, m.String() == text
 }
 
-// putMarker writes a marker with the present time. prefix is the beginning of its name.
-func putMarker(ctx context.Context, s store.Store, prefix string, timeline int) error {
-	return s.Put(ctx, prefix+marker{time.Now().UnixMilli(), timeline}.String(), strings.NewReader(""), 0)
+// put writes the marker. prefix is the beginning of its name.
+func (m marker) put(ctx context.Context, s store.Store, prefix string) error {
+	return s.Put(ctx, prefix+m.String(), strings.NewReader(""), 0)
 }
 
 // grace returns the time from a marker to the deletion.

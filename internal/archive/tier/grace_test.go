@@ -78,7 +78,7 @@ func TestOnlyAMarkedTopicIsDeleted(t *testing.T) {
 		f.put(deleted)
 		f.put(unknown)
 		mark := func(timeline int, id byte) {
-			_, err := MarkTopics(t.Context(), f.Store, timeline, func(topic [16]byte) bool { return topic[0] == id })
+			err := MarkTopics(t.Context(), f.Store, timeline, func(topic [16]byte) bool { return topic[0] == id })
 			f.Must(err)
 		}
 		sweep := func() time.Time {
@@ -149,7 +149,7 @@ func (f *fixture) checkKeptUntil(event func()) {
 	f.put(topic)
 	f.put(orphan)
 	_, err := f.Partition().DeleteRecords(ctx, f.catalog().Segments[0].Next)
-	_, marking := MarkTopics(ctx, f.Store, f.tier.Timeline, func(id [16]byte) bool { return id[0] == 9 })
+	marking := MarkTopics(ctx, f.Store, f.tier.Timeline, func(id [16]byte) bool { return id[0] == 9 })
 	f.Must(errors.Join(err, marking))
 	clean := func() {
 		_, err := f.tier.SweepTopics(ctx, func(id [16]byte) bool { return id[0] != 9 })

@@ -22,8 +22,9 @@ import (
 // The inventory lets a reader tell from the objects alone that a segment is missing.
 //
 // Each node keeps a store.Series: the topics that exist, and the archived range of each
-// partition that it leads or has led. The object follows the catalogs within a few seconds. The
-// nodes never act on it, so a wrong or lost inventory harms no record.
+// partition that it leads or has led. The object follows the catalogs within a few seconds, and
+// the topics without segments within minutes. The nodes
+// never act on it, so a wrong or lost inventory harms no record.
 
 const inventoryPrefix = "inventory-"
 

@@ -84,12 +84,11 @@ func (f *inventoryFixture) path(segment int) string {
 func (f *inventoryFixture) writer(node raft.NodeID, timeline int) *InventoryWriter {
 	return NewInventoryWriter(InventoryConfig{
 		Store: f.store, Node: node, Timeline: timeline, Image: func() *cluster.Image { return f.image },
-		Health: health.NewBoard(slog.New(slog.DiscardHandler)),
-		Leaders: func() []replica.Leader {
-			if f.leads != node {
-				return nil
-			}
-			return []replica.Leader{f.leader}
+		Health:  health.NewBoard(slog.New(slog.DiscardHandler)),
+		Version: func() uint64 { return f.image.Version },
+		Led: replica.Source{
+			Feed: new(replica.Feed), All: func() []replica.Leader { return []replica.Leader{f.leader} },
+			One: func(raft.GroupID) (replica.Leader, bool) { return f.leader, f.leads == node },
 		},
 	})
 }

@@ -24,17 +24,21 @@ type InventoryConfig struct {
 	Store    store.Store
 	Node     raft.NodeID
 	Timeline int
-	// Leaders returns the replicas that this node leads, and Image the metadata that it has.
-	Leaders func() []replica.Leader
+	Led      replica.Source
+	// Image returns the node's metadata. Version is cheaper, and changes whenever that does.
 	Image   func() *cluster.Image
+	Version func() uint64
 	Health  *health.Board
 }
 
 const (
-	// inventoryPollInterval is how often the catalogs are looked at.
+	// inventoryPollInterval is how often the catalogs that have changed are looked at.
 	inventoryPollInterval = time.Second
 	// inventoryWriteInterval is the least time between two writes.
 	inventoryWriteInterval = 5 * time.Second
+	// inventoryPace is the size of an inventory that may be written in each inventoryWriteInterval
+	// for changes that concern no segment, such as a new queue. A larger one waits longer.
+	inventoryPace = 1 << 10
 	// inventoryCheckInterval is how often an inventory that has not changed is compared with the
 	// store's.
 	inventoryCheckInterval = 10 * time.Minute
@@ -49,9 +53,11 @@ type InventoryWriter struct {
 	// known includes the partitions that the node no longer leads, because their next leader may
 	// die before it writes.
 	known   map[raft.GroupID]cachedRange
-	image   *cluster.Image
+	watch   replica.Watch
+	version uint64    // of the metadata, at the last poll
 	loaded  bool      // known includes the inventory of the node's last run
 	changed bool      // since the last write
+	urgent  bool      // the change concerns segments
 	written []byte    // the object
 	lastAt  time.Time // of the last attempt to write or compare
 }
@@ -66,17 +72,23 @@ type cachedRange struct {
 // NewInventoryWriter returns an InventoryWriter. It makes no request.
 func NewInventoryWriter(c InventoryConfig) *InventoryWriter {
 	return &InventoryWriter{
-		InventoryConfig: c, known: map[raft.GroupID]cachedRange{},
+		InventoryConfig: c, known: map[raft.GroupID]cachedRange{}, watch: replica.Watch{Source: c.Led}, changed: true,
 		series: store.Series{Store: c.Store, Base: inventoryName(c.Node)},
 	}
 }
 
 // Run works until ctx ends.
 func (w *InventoryWriter) Run(ctx context.Context) {
+	defer w.watch.Close()
 	step := func() {
 		w.poll()
-		since := time.Since(w.lastAt)
-		if w.changed && since >= inventoryWriteInterval || since >= inventoryCheckInterval {
+		pause := inventoryCheckInterval
+		if w.urgent {
+			pause = inventoryWriteInterval
+		} else if w.changed {
+			pause = min(pause, time.Duration(1+len(w.written)/inventoryPace)*inventoryWriteInterval)
+		}
+		if time.Since(w.lastAt) >= pause {
 			w.lastAt = time.Now()
 			w.Health.Report(health.Upload, inventorySubject, w.write(ctx))
 		}
@@ -87,6 +99,7 @@ func (w *InventoryWriter) Run(ctx context.Context) {
 
 // Finish writes the changes that Run has left.
 func (w *InventoryWriter) Finish(ctx context.Context) {
+	defer w.watch.Close()
 	if w.poll(); w.changed {
 		w.Health.Report(health.Upload, inventorySubject, w.write(ctx))
 	}
@@ -94,7 +107,13 @@ func (w *InventoryWriter) Finish(ctx context.Context) {
 
 // poll notes the present metadata and catalogs.
 func (w *InventoryWriter) poll() {
-	for _, l := range w.Leaders() {
+	led, others := w.watch.Take()
+	for _, id := range others { // the topic may be deleted, and its segments may soon follow
+		if w.known[id].hasSegments() {
+			w.changed, w.urgent = true, true
+		}
+	}
+	for _, l := range led {
 		if l.View == nil {
 			continue
 		}
@@ -107,11 +126,14 @@ func (w *InventoryWriter) poll() {
 		stillEmpty := old.catalog != nil && old.from == old.to && now.from == now.to
 		w.known[l.ID], w.changed = now, w.changed || now.epoch != old.epoch ||
 			!stillEmpty && now.archivedRange != old.archivedRange
+		w.urgent = w.urgent || (old.hasSegments() || now.hasSegments()) && now.archivedRange != old.archivedRange
 	}
-	if image := w.Image(); w.image == nil || image.Version != w.image.Version {
-		w.image, w.changed = image, true
+	if version := w.Version(); version != w.version {
+		w.version, w.changed = version, true
 	}
 }
+
+func (a archivedRange) hasSegments() bool { return a.from < a.to }
 
 // write stores the inventory if it has changed, or if the store has another one.
 func (w *InventoryWriter) write(ctx context.Context) error {
@@ -125,12 +147,12 @@ func (w *InventoryWriter) write(ctx context.Context) error {
 			return err
 		}
 	}
-	w.changed = true
+	w.changed, w.urgent = true, true // until it succeeds
 	content := object.AppendTable(nil, w.content())
 	if err := w.series.Put(ctx, content); err != nil {
 		return err
 	}
-	w.written, w.changed = content, false
+	w.written, w.changed, w.urgent = content, false, false
 	return nil
 }
 
@@ -158,16 +180,17 @@ func (w *InventoryWriter) load(ctx context.Context) error {
 }
 
 func (w *InventoryWriter) content() *inventory {
+	image := w.Image()
 	v := &inventory{
-		timeline: int32(w.Timeline), version: w.image.Version,
-		nodes: slices.Sorted(maps.Keys(w.image.Brokers)),
+		timeline: int32(w.Timeline), version: image.Version,
+		nodes: slices.Sorted(maps.Keys(image.Brokers)),
 	}
-	for _, t := range w.image.SortedTopics() {
+	for _, t := range image.SortedTopics() {
 		if !t.Internal() {
 			v.topics = append(v.topics, InventoryTopic{t.ID, t.Name, int32(len(t.Partitions))})
 		}
 	}
-	maps.DeleteFunc(w.known, func(id raft.GroupID, _ cachedRange) bool { return w.image.Topics[id.Topic] == nil })
+	maps.DeleteFunc(w.known, func(id raft.GroupID, _ cachedRange) bool { return image.Topics[id.Topic] == nil })
 	for _, k := range w.known {
 		v.ranges = append(v.ranges, k.archivedRange)
 	}

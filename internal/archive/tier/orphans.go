@@ -51,11 +51,23 @@ func (t *Tier) sweepOrphans(
 	folder := string(p.Folder()) + "/"
 	grace, err := t.grace(ctx)
 	next = limit
+	var refused error
+	undated := p.undated
+	p.undated = map[string]int64{}
 	for name, since := range orphans {
-		switch due := t.deletable(cmp.Or(since, time.Now().UnixMilli()), grace); {
+		if since == 0 {
+			since = cmp.Or(undated[name], time.Now().UnixMilli())
+			if err == nil && refused == nil {
+				refused = marker{since, t.Timeline}.put(ctx, t.Store, folder+name+orphanInfix)
+			}
+			if refused == nil { // a later sweep finds the marker, and deletes both
+				next = earlier(next, t.deletable(since, grace))
+				continue
+			}
+			p.undated[name] = since
+		}
+		switch due := t.deletable(since, grace); {
 		case err != nil:
-		case since == 0:
-			next, err = earlier(next, due), putMarker(ctx, t.Store, folder+name+orphanInfix, t.Timeline)
 		case !t.hasCome(due):
 			next = earlier(next, due)
 		case t.isFrozen(since):
@@ -72,5 +84,5 @@ func (t *Tier) sweepOrphans(
 			err = t.Store.Delete(ctx, folder+name)
 		}
 	}
-	return next, err
+	return next, cmp.Or(err, refused)
 }

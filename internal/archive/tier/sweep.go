@@ -11,7 +11,6 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
-	"balsa/raft"
 )
 
 const (
@@ -38,16 +37,6 @@ func (t *Tier) sweepInterval() time.Duration {
 		pause = idlePagePause
 	}
 	return min(time.Duration(max(t.pages.Load(), 1))*pause, longestSweepInterval)
-}
-
-// hastenSweeps returns to the pace of a busy cluster.
-func (t *Tier) hastenSweeps(terms map[raft.GroupID]*term) {
-	due := time.Now().Add(t.sweepInterval())
-	for _, p := range terms {
-		if !p.busy.Load() {
-			p.sweepAt, p.idleUntil = earlier(p.sweepAt, due), earlier(p.idleUntil, due)
-		}
-	}
 }
 
 // sweep compares the partition's folder with its catalog. It finds orphans, and segments that the
@@ -130,6 +119,7 @@ func (t *Tier) checkLost(ctx context.Context, p *term, v *replica.View, absent m
 			return errors.Join(gone, t.retract(ctx, p, s, err))
 		default:
 			t.lacking.Store(p.ID, true)
+			p.Bell.Ring() // for the backup
 			gone = fmt.Errorf("the archive has lost offsets %d to %d: put the object back, "+
 				"or delete the records before offset %d: %w", s.Base, s.Next-1, s.Next, err)
 		}

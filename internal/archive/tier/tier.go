@@ -16,7 +16,6 @@ package tier
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,15 +25,13 @@ import (
 	"balsa/internal/archive/replica"
 	"balsa/internal/archive/store"
 	"balsa/internal/timers"
-	"balsa/log"
 	"balsa/raft"
 )
 
 // Config configures a Tier. All fields are required.
 type Config struct {
 	Store store.Store
-	// Leaders returns the replicas that this node leads.
-	Leaders func() []replica.Leader
+	Led   replica.Source
 	// Backup makes the segments of all topics go up, not only those of tiered ones.
 	Backup bool
 	// Keep returns how long the backup in the store may refer to a segment that has left its
@@ -62,9 +59,9 @@ type Config struct {
 }
 
 const (
-	// interval is how often the partitions are looked at.
+	// interval is how often the partitions that have changed are looked at.
 	interval = time.Second
-	// longestIdle is how long one that does not change is left alone.
+	// longestIdle bounds the rest of a partition that waits for a wall time, because the clock may be set.
 	longestIdle = 5 * time.Minute
 	// concurrency bounds the partitions of a node that work with the store at once. So a new
 	// archive gets the old data little by little.
@@ -102,10 +99,9 @@ type term struct {
 	replica.Leader
 	began time.Time
 	// The fields up to busy belong to the goroutine of Run.
-	seen      replica.View // at the last poll that found nothing to do
-	sealed    log.Offset   // likewise
-	idleUntil time.Time
-	pending   int64 // bytes
+	timer   timers.Timer // of the next look, if the partition does not change
+	pending int64        // bytes
+	pages   int64        // see listingPages
 	// busy is set while a goroutine works for the partition. The fields below are its own
 	// meanwhile.
 	busy      atomic.Bool
@@ -116,81 +112,10 @@ type term struct {
 	unswept   bool  // the folder may have objects that the catalog lacks
 	frozen    int64 // the marker's time of the oldest orphan that the last sweep has kept only for a freeze; or 0
 	suspected int64 // the last argument of Suspect
+	// undated has the dates of the orphans whose markers the store has refused.
+	undated map[string]int64
 	// inDoubt is set if the entry of a segment may be committed without this node knowing it yet.
 	inDoubt bool
-}
-
-// Run works until ctx ends.
-func (t *Tier) Run(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	slots := make(chan struct{}, concurrency)
-	terms := map[raft.GroupID]*term{}
-	wasIdle := false
-	timers.Every(ctx, interval, func() {
-		idle := t.Idle()
-		if wasIdle && !idle {
-			t.hastenSweeps(terms)
-		}
-		wasIdle = idle
-		led := map[raft.GroupID]bool{}
-		var pending, pages int64
-		for _, l := range t.Leaders() {
-			if l.View == nil {
-				continue
-			}
-			led[l.ID] = true
-			p := terms[l.ID]
-			if p == nil || p.Epoch != l.Epoch && !p.busy.Load() {
-				p = &term{Leader: l, began: time.Now(), unswept: l.View().Tiered} // it sweeps at once
-				terms[l.ID] = p
-			}
-			due := t.poll(p)
-			pages += listingPages(p.View())
-			if pending += p.pending; due {
-				p.busy.Store(true)
-				running.Go(func() { t.work(ctx, p, slots) })
-			}
-		}
-		maps.DeleteFunc(terms, func(id raft.GroupID, p *term) bool { return !led[id] && !p.busy.Load() })
-		t.pending.Store(pending)
-		t.pages.Store(pages)
-		for id := range t.lacking.Range {
-			if !led[id.(raft.GroupID)] {
-				t.lacking.Delete(id)
-			}
-		}
-	})
-}
-
-// poll reports whether a step is due. A partition that has not changed is skipped until one can be
-// due, because a log that is read keeps its files open.
-func (t *Tier) poll(p *term) (due bool) {
-	now, v, sealed := time.Now(), p.View(), p.Log.SealedOffset()
-	if v == p.seen && sealed == p.sealed && now.Before(p.idleUntil) {
-		return false
-	}
-	p.pending, p.idleUntil = t.pendingBytes(p), time.Time{}
-	if p.busy.Load() || now.Before(p.retryAt) {
-		return false
-	}
-	if t.next(p) != nil {
-		return true
-	}
-	p.seen, p.sealed, p.idleUntil = v, sealed, now.Add(longestIdle)
-	if v.Tiered && v.LocalAge >= 0 {
-		p.idleUntil = earlier(p.idleUntil, now.Add(v.LocalAge/4))
-	}
-	if !t.ClockAgreed.Holds(now) {
-		p.idleUntil = earlier(p.idleUntil, now.Add(longestPause))
-	}
-	if p.sweepAt.After(now) {
-		p.idleUntil = earlier(p.idleUntil, p.sweepAt)
-	}
-	if len(v.Catalog.Released) > 0 || p.frozen != 0 {
-		p.idleUntil = earlier(p.idleUntil, now.Add(v.DeleteDelay/4))
-	}
-	return false
 }
 
 // step is a piece of work for a partition.

@@ -223,18 +223,6 @@ func TestSwitchingTieringOff(t *testing.T) {
 	f.checkAll()
 }
 
-func TestAnIdlePartitionRests(t *testing.T) {
-	f := newFixture(t)
-	f.grow(2)
-	p := f.current()
-	if f.tier.poll(p) || time.Until(p.idleUntil) < time.Minute {
-		t.Errorf("rests until %v", p.idleUntil)
-	}
-	if f.Fill(12); !f.tier.poll(p) || p.pending == 0 {
-		t.Errorf("a sealed segment does not end the rest; %d bytes are pending", p.pending)
-	}
-}
-
 func TestSweepsFollowThePaceOfTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
@@ -246,7 +234,7 @@ func TestSweepsFollowThePaceOfTheCluster(t *testing.T) {
 			}
 			return none
 		})
-		f.tier.Leaders = f.Manager().Leaders
+		f.tier.Led = f.Manager().Led()
 		f.idle.Store(true)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"balsa/internal/archive/backup"
 	"balsa/internal/archive/cache"
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/lease"
@@ -42,7 +43,8 @@ type Config struct {
 	Budget   *throttle.Disk // for the cache; may be nil
 	Machine  *cluster.Machine
 	Resolver *cluster.Resolver
-	Leaders  func() []replica.Leader // is not called before Run or Status
+	// Replicas returns the replicas of the node. It is not called before Run or Status.
+	Replicas func() replica.Source
 	Logger   *slog.Logger
 	// ClockAgreed allows deletions from the archive, and the markers that date them. It may be nil.
 	ClockAgreed timers.Agreement
@@ -72,9 +74,10 @@ type Archiver struct {
 	cache     *cache.Cache
 	topics    *topicRestorer
 	deleted   *deletions
+	journal   *backup.Journal
 	pace      *timers.Pacer
 	started   chan error    // gets the result of the check of the settings, once
-	led       chan struct{} // closed when the partitions have had time to elect leaders
+	elected   chan struct{} // closed when the partitions have had time to elect leaders
 	opened    time.Time
 	running   atomic.Pointer[workers]   // nil without the lease
 	acquiring atomic.Pointer[time.Time] // the start of the present attempt to take the lease
@@ -108,13 +111,14 @@ func Open(c Config) (*Archiver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("archive: %w", err)
 	}
-	c.Leaders = c.leadersWithoutExclusive // bound to a copy of c, which keeps the whole list
 	dir := filepath.Join(s.DataDir, dirName)
 	a := &Archiver{
 		Config: c, store: opened, health: health.NewBoard(c.Logger), pace: timers.NewPacer(0), opened: time.Now(),
-		started: make(chan error, 1), led: make(chan struct{}), deleted: newDeletions(c.Platform.FS, dir),
+		started: make(chan error, 1), elected: make(chan struct{}), deleted: newDeletions(c.Platform.FS, dir),
+		journal: new(backup.Journal),
 	}
 	c.Machine.Observe(a.deleted)
+	c.Machine.Observe(a.journal)
 	if err := a.openLease(); err != nil {
 		return nil, err
 	}
@@ -166,6 +170,7 @@ func (a *Archiver) Run(ctx context.Context, c Cluster) {
 		return
 	}
 	peer.Handle(c.Peers, stateService, a.serveState)
+	peer.Handle(c.Peers, newsService, a.serveNews)
 	if a.awaitCluster(ctx, c) != nil {
 		return
 	}
@@ -188,6 +193,11 @@ func (a *Archiver) Run(ctx context.Context, c Cluster) {
 		}
 		a.running.Store(nil)
 	}
+}
+
+// led returns the node's replicas without the exclusive queues.
+func (a *Archiver) led() replica.Source {
+	return a.Replicas().Without(func(l replica.Leader) bool { return backup.IsExclusive(a.Machine.Image(), l.ID.Topic) })
 }
 
 // ledMetadata returns the metadata if this node leads its group, and else nil. With confirm it

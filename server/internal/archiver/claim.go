@@ -26,7 +26,7 @@ func (a *Archiver) AwaitStart(ctx context.Context, timeout time.Duration) error 
 	if a == nil {
 		return nil
 	}
-	close(a.led)
+	close(a.elected)
 	proven := a.isProven()
 	select {
 	case err := <-a.started:

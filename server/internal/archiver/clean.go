@@ -2,11 +2,11 @@ package archiver
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/health"
-	"balsa/internal/archive/tier"
 	"balsa/internal/timers"
 	"balsa/log"
 )
@@ -68,15 +68,14 @@ func (a *Archiver) clean(ctx context.Context, w *workers) {
 // markTopics writes the markers of the topics whose deletion this node has seen.
 func (c *cleaner) markTopics(ctx context.Context) {
 	now := time.Now()
-	topics, newest := c.deleted.pending()
-	if len(topics) == 0 || newest.Before(c.markedAt) && now.Sub(c.markedAt) < cleanPause {
+	since, newest := c.deleted.date(now)
+	if len(since) == 0 || newest.Before(c.markedAt) && now.Sub(c.markedAt) < cleanPause {
 		return
 	}
-	found, err := tier.MarkTopics(ctx, c.leased, c.workers.claim.Timeline(), func(topic [16]byte) bool {
-		_, deleted := topics[topic]
-		return deleted
-	})
-	if found {
+	image := c.Machine.Image() // a recovery may have brought a topic back
+	maps.DeleteFunc(since, func(topic [16]byte, _ int64) bool { return image.Topics[topic] != nil })
+	found, err := c.tier.MarkDeleted(ctx, since)
+	if found && err == nil {
 		c.topicsAt = now
 	}
 	if c.health.Report(health.Delete, "markers of deleted topics", err); err == nil {

@@ -2,12 +2,14 @@ package archiver
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
+	"balsa/internal/archive/backup"
 	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/server/cluster"
@@ -19,11 +21,13 @@ import (
 type deletions struct {
 	fs   vfs.FS
 	path string
+	last *cluster.Image // before the next entry; only the Observer's methods use it
 
 	mu     sync.Mutex // guards the fields below
 	topics map[cluster.TopicID]time.Time
-	newest time.Time // when the last one was seen
-	dirty  bool      // the file differs
+	dates  map[[16]byte]int64 // see date
+	newest time.Time          // when the last one was seen
+	dirty  bool               // the file differs
 }
 
 // maxDeletions bounds the list. The segments of further topics stay in the store.
@@ -51,22 +55,36 @@ func (d *deletions) add(id cluster.TopicID) {
 }
 
 // Applied implements cluster.Observer.
-func (d *deletions) Applied(_ *cluster.Image, records []cluster.Record) {
+func (d *deletions) Applied(image *cluster.Image, records []cluster.Record) {
 	for _, r := range records {
-		if deleted, ok := r.(cluster.TopicDeleted); ok {
+		if deleted, ok := r.(cluster.TopicDeleted); ok && (d.last == nil || !backup.IsExclusive(d.last, deleted.ID)) {
 			d.add(deleted.ID)
 		}
 	}
+	d.last = image
 }
 
 // Restored implements cluster.Observer. A snapshot has no records of deletions.
-func (*deletions) Restored(*cluster.Image) {}
+func (d *deletions) Restored(image *cluster.Image) { d.last = image }
 
 // pending returns the topics, and when the last one was seen.
 func (d *deletions) pending() (topics map[cluster.TopicID]time.Time, newest time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return maps.Clone(d.topics), d.newest
+}
+
+// date returns the dates of the topics' markers, in ms since 1970, and when the last topic was seen.
+// A topic without a date gets now. The caller has checked its clock, which Applied cannot do.
+func (d *deletions) date(now time.Time) (dates map[[16]byte]int64, newest time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	dates = make(map[[16]byte]int64, len(d.topics))
+	for id := range d.topics {
+		dates[id] = cmp.Or(d.dates[id], now.UnixMilli())
+	}
+	d.dates = maps.Clone(dates)
+	return dates, d.newest
 }
 
 // forget removes the topics that were seen before a time.

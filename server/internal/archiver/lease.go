@@ -161,15 +161,15 @@ func (a *Archiver) ahead(ctx context.Context, c Cluster, claimed lease.Claim, re
 	}
 	// The disk is new, or a release without leases has written it. So the logs must tell.
 	select {
-	case <-a.led:
+	case <-a.elected:
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
 	present := func() *cluster.Image { return a.ledMetadata(ctx, c, true) }
-	if reason, err := backup.Ahead(ctx, a.store, timeline, present, a.Leaders()); reason != "" || err != nil {
+	if reason, err := backup.Ahead(ctx, a.store, timeline, present, a.led().All()); reason != "" || err != nil {
 		return reason, err
 	}
-	if reason, err := tier.Ahead(ctx, a.store, a.Leaders()); reason != "" || err != nil {
+	if reason, err := tier.Ahead(ctx, a.store, a.led().All()); reason != "" || err != nil {
 		return reason, err
 	}
 	return a.laterTopic(ctx)

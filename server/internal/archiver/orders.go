@@ -60,7 +60,7 @@ func (a *Archiver) promote(ctx context.Context, claimed lease.Claim, ordered lea
 	// the timeline begins.
 	image := a.Machine.Image()
 	unknown := func(topic [16]byte) bool { return image.Topics[topic] == nil }
-	if _, err := tier.MarkTopics(ctx, a.store, ordered.Timeline, unknown); err != nil {
+	if err := tier.MarkTopics(ctx, a.store, ordered.Timeline, unknown); err != nil {
 		return claimed, err
 	}
 	claimed, err = claimed.Promote(ctx, a.store, lease.Promotion{

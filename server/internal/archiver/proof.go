@@ -39,6 +39,7 @@ type storeCheck struct {
 // watchCluster joins the reports of all nodes to a proof, until ctx ends.
 func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 	checks := map[raft.NodeID]storeCheck{}
+	var peers map[raft.NodeID]*nodeState
 	defer a.deleted.save()
 	timers.Every(ctx, askInterval, func() {
 		a.deleted.save()
@@ -47,8 +48,9 @@ func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 			return
 		}
 		var reports []*backup.Report
+		peers = a.askPeers(ctx, c, peers)
 		idle := a.lease.State().Idle
-		for node, s := range a.askPeers(ctx, c) {
+		for node, s := range peers {
 			if !s.lease.Held {
 				continue
 			}
@@ -104,7 +106,7 @@ func (a *Archiver) confirm(w *workers, reports []*backup.Report) {
 	own := w.backup.Report()
 	reports = slices.DeleteFunc(append(reports, own), func(r *backup.Report) bool { return r.SuspectUpTo != own.SuspectUpTo })
 	next := &proof{archive: own.Archive, suspectUpTo: own.SuspectUpTo}
-	next.point, next.lacking = backup.Confirm(reports)
+	next.point, next.lacking = w.confirmer.Confirm(reports)
 	broken := slices.ContainsFunc(reports, func(r *backup.Report) bool { return r.LacksSegments })
 	if last := a.proof.Load(); last.holdsFor(own) && !broken && last.point <= time.Now().UnixMilli() {
 		next.point = max(next.point, last.point)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/internal/archive/backup"
 	"balsa/internal/archive/lease"
 	"balsa/internal/rules/schedule"
 	"balsa/raft"
@@ -55,7 +56,7 @@ func restoredImage(
 		}
 		image.Topics[id], image.TopicsByName[t.Name] = &t, &t
 	}
-	dropRouting(&image, leftOut)
+	backup.DropRouting(&image, leftOut)
 	return withoutStraySchedules(&image)
 }
 

@@ -51,16 +51,18 @@ func testBackedUp(t *testing.T, configs []string, test func(*backedUp)) {
 		claim, logger := lease.NewClaim(f.opened, "test", 1), slog.New(slog.DiscardHandler)
 		f.Must(claim.Write(t.Context(), f.opened))
 		never := func() bool { return false }
+		journal := new(backup.Journal)
+		journal.Restored(n.Image)
 		writer := backup.NewWriter(backup.Config{
 			Store: f.opened, Archive: claim.ID(), Timeline: backup.TimelineOf(claim), Node: 1, Lease: noLease{},
-			Retention: backup.Retention(24 * time.Hour), Leaders: n.Manager().Leaders, PlanCut: func(time.Time) {},
+			Retention: backup.Retention(24 * time.Hour), Led: n.Manager().Led(), PlanCut: func(time.Time) {},
 			Metadata:      func(context.Context, bool) *cluster.Image { return n.Image },
 			IsTiered:      func(*cluster.Image, *cluster.Topic) bool { return len(configs) > 0 },
 			LacksSegments: func(raft.GroupID) bool { return false }, Health: n.Health, Logger: logger,
-			Idle: never,
+			Idle: never, Journal: journal,
 		})
 		tiering := tier.New(tier.Config{
-			Store: n.Store, Leaders: n.Manager().Leaders, Pace: timers.NewPacer(0), Health: n.Health, Logger: logger,
+			Store: n.Store, Led: n.Manager().Led(), Pace: timers.NewPacer(0), Health: n.Health, Logger: logger,
 			Keep: func(context.Context) (time.Duration, error) { return time.Hour, nil }, Suspect: writer.Suspect,
 			Idle: never, Freezes: func() lease.Freezes { return nil },
 		})

@@ -59,7 +59,7 @@ func (a *Archiver) Status() Status {
 		s.Notices = append(s.Notices, fmt.Sprintf("node %d writes nothing to the archive yet: "+
 			"it first makes sure that it is no copy of another", a.Settings.NodeID))
 	}
-	for _, l := range a.Leaders() {
+	for _, l := range a.led().All() {
 		if l.View != nil {
 			c := l.View().Catalog
 			s.Segments, s.Bytes = s.Segments+int64(len(c.Segments)), s.Bytes+c.Bytes

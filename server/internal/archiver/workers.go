@@ -20,13 +20,14 @@ type workers struct {
 	claim     lease.Claim
 	tier      *tier.Tier
 	inventory *tier.InventoryWriter
-	backup    *backup.Writer // nil without the setting backup
+	backup    *backup.Writer   // nil without the setting backup
+	confirmer backup.Confirmer // belongs to watchCluster
 }
 
 func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	w, s := &workers{Cluster: c, claim: claimed}, a.Settings
 	w.tier = tier.New(tier.Config{
-		Store: a.leased, Leaders: a.Leaders, Pace: a.pace, Health: a.health, Logger: a.Logger,
+		Store: a.leased, Led: a.led(), Pace: a.pace, Health: a.health, Logger: a.Logger,
 		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay,
 		Freezes: a.freezes, Idle: a.idle.Load, ClockAgreed: a.ClockAgreed,
 		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
@@ -34,19 +35,19 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	})
 	w.inventory = tier.NewInventoryWriter(tier.InventoryConfig{
 		Store: a.leased, Node: raft.NodeID(s.NodeID), Timeline: claimed.Timeline(),
-		Leaders: a.Leaders, Health: a.health,
-		Image: func() *cluster.Image { return withoutExclusive(a.Machine.Image()) },
+		Led: a.led(), Health: a.health, Version: a.journal.Changed,
+		Image: func() *cluster.Image { return backup.WithoutExclusive(a.Machine.Image()) },
 	})
 	if s.Backup {
 		w.backup = backup.NewWriter(backup.Config{
 			Store: a.leased, Archive: claimed.ID(), Timeline: backup.TimelineOf(claimed), Node: raft.NodeID(s.NodeID),
-			Retention: backup.Retention(s.BackupRetention), Lease: a.lease, Leaders: a.Leaders, PlanCut: c.Host.PlanCut,
-			LacksSegments: w.tier.LacksSegments, Idle: a.idle.Load, Health: a.health, Logger: a.Logger,
+			Retention: backup.Retention(s.BackupRetention), Lease: a.lease, Led: a.led(), PlanCut: c.Host.PlanCut,
+			Journal: a.journal, LacksSegments: w.tier.LacksSegments, Idle: a.idle.Load, Health: a.health, Logger: a.Logger,
 			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool {
 				return a.Resolver.TopicConfig(image, t).Tiered
 			},
 			Metadata: func(ctx context.Context, confirm bool) *cluster.Image {
-				return withoutExclusive(a.ledMetadata(ctx, c, confirm))
+				return a.ledMetadata(ctx, c, confirm)
 			},
 		})
 	}

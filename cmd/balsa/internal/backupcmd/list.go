@@ -12,7 +12,6 @@ import (
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/store"
 	"balsa/internal/human"
-	"balsa/server/cluster"
 )
 
 // Cmd is `balsa backup`.
@@ -39,6 +38,8 @@ type listing struct {
 	// Gaps are the times between From and To for which no node has confirmed the backup.
 	Gaps   []listedGap   `json:"gaps,omitempty"`
 	Topics []listedTopic `json:"topics"`
+	// Warning says which topics may be missing.
+	Warning string `json:"warning,omitempty"`
 }
 
 type listedGap struct {
@@ -92,6 +93,9 @@ func (c *listCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if c.JSON() {
 		return cli.PrintJSON(std.Out, l)
+	}
+	if l.Warning != "" {
+		cli.Warnf(std, "%s", l.Warning)
 	}
 	fmt.Fprintf(std.Out, "backup of cluster %s, %s\n", l.Cluster, map[bool]string{true: "encrypted", false: "not encrypted"}[l.Encrypted])
 	fmt.Fprintf(std.Out, "from %s to %s, which was %s ago\n", l.From, l.To, human.Roughly(time.Since(time.UnixMilli(to))))
@@ -152,21 +156,21 @@ func (l *listing) addTimelines(ctx context.Context, source *store.Opened, shown 
 }
 
 func (l *listing) addTopics(ctx context.Context, reader *backup.Reader, from, to int64) error {
-	seen, deleted := map[cluster.TopicID]bool{cluster.CoordinatorTopic: true}, ""
-	for v, err := range reader.Versions(ctx, to) {
-		if err != nil {
-			return err
+	found, err := reader.Topics(ctx, from, to)
+	if err != nil {
+		return err
+	}
+	for _, t := range found.Topics {
+		listed := listedTopic{Name: t.Name, Partitions: int(t.Partitions)}
+		if t.Deleted != 0 {
+			listed.Deleted = backup.FormatTime(t.Deleted)
 		}
-		l.Cluster = v.Image.ClusterID
-		for id, t := range v.Image.Topics {
-			if !seen[id] {
-				seen[id], l.Topics = true, append(l.Topics, listedTopic{t.Name, len(t.Partitions), deleted})
-			}
-		}
-		if deleted = backup.FormatTime(v.Time); v.Time <= from {
-			break
-		}
+		l.Topics = append(l.Topics, listed)
 	}
 	slices.SortStableFunc(l.Topics, func(a, b listedTopic) int { return cmp.Compare(a.Name, b.Name) })
-	return nil
+	latest, err := reader.Version(ctx, to)
+	if err == nil {
+		l.Cluster, l.Warning = latest.Image.ClusterID, found.Caveat()
+	}
+	return err
 }

@@ -25,8 +25,8 @@ type candidate struct {
 // continues reports whether a restore has made the candidate from all that the backup has of an
 // earlier one.
 func (c *candidate) continues(earlier *candidate) bool {
-	order, restored := c.Topic.RestoreOrder()
-	return restored && !c.unfinished && !order.Partial && order.Topic == earlier.Topic.ID &&
+	order, restored := c.RestoreOrder()
+	return restored && !c.unfinished && !order.Partial && order.Topic == earlier.ID &&
 		order.Point >= earlier.Last-2*backup.Period.Milliseconds()
 }
 
@@ -85,7 +85,7 @@ func (r *topicRestore) choose(ctx context.Context, name string, found []backup.C
 	}
 	all := make([]*candidate, len(found))
 	for i := range found {
-		all[i] = &candidate{Candidate: found[i], exists: found[i].Topic.ID == present}
+		all[i] = &candidate{Candidate: found[i], exists: found[i].ID == present}
 		if len(found) > 1 && i < maxCounted {
 			if err := all[i].count(ctx, r.reader, r.request.Progress); err != nil {
 				return nil, err
@@ -112,11 +112,11 @@ func (r *topicRestore) choose(ctx context.Context, name string, found []backup.C
 }
 
 func (c *candidate) count(ctx context.Context, reader *backup.Reader, progress *atomic.Int64) error {
-	contents, err := readTopic(ctx, reader, c.Topic.ID, c.Last, reading{progress: progress})
+	contents, err := readTopic(ctx, reader, c.ID, c.Last, reading{progress: progress})
 	if err != nil {
 		return err
 	}
-	order, _ := c.Topic.RestoreOrder()
+	order, _ := c.RestoreOrder()
 	c.unfinished = slices.ContainsFunc(contents.without(),
 		func(g *backup.Group) bool { return g.ID.Partition < order.Partitions })
 	c.counted, c.records, c.unused = true, contents.records, contents.written == 0 && len(contents.plan.Losses) == 0
@@ -148,10 +148,10 @@ func warnOfNamesakes(ctx context.Context, std *cli.Streams, q *backup.Request, p
 	if err != nil {
 		return err
 	}
-	found, err := reader.Candidates(ctx, q.Topics, from, to)
+	found, err := reader.Candidates(ctx, q.Topics, from, to, plan.Point)
 	for _, name := range q.Topics {
-		for _, c := range found[name] {
-			if c.Topic.ID != plan.Image.TopicsByName[name].ID && c.Deleted > 0 {
+		for _, c := range found.Named(name) {
+			if c.ID != plan.Image.TopicsByName[name].ID && c.Deleted > 0 {
 				cli.Warnf(std, "took the topic %s that existed at %s. Another one of that name was deleted: "+
 					"--at %s takes it",
 					name, backup.FormatTime(plan.Point), backup.FormatTime(c.Last))

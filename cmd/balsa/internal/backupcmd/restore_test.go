@@ -19,7 +19,7 @@ func TestMeant(t *testing.T) {
 	const minute = 60_000
 	life := func(id byte, created, deleted int64, change func(*candidate)) *candidate {
 		c := &candidate{exists: deleted == 0}
-		c.Topic = &cluster.Topic{ID: cluster.TopicID{id}}
+		c.ID = cluster.TopicID{id}
 		c.Created, c.Deleted, c.Last = created*minute, deleted*minute, deleted*minute-1
 		if change != nil {
 			change(c)
@@ -29,7 +29,7 @@ func TestMeant(t *testing.T) {
 	restored := func(point int64, partial, unfinished bool) func(*candidate) {
 		return func(c *candidate) {
 			order := cluster.RestoreOrder{Topic: cluster.TopicID{1}, Point: point * minute, Partial: partial}
-			c.Topic.Configs, c.unfinished = map[string]string{cluster.ConfigRestore: order.String()}, unfinished
+			c.Order, c.unfinished = order.String(), unfinished
 		}
 	}
 	for name, c := range map[string]struct {
@@ -53,7 +53,7 @@ func TestMeant(t *testing.T) {
 	} {
 		got := ""
 		for _, m := range meant([]*candidate{c.second, life(1, 1, 5, nil)}, c.at) {
-			got += fmt.Sprint(m.Topic.ID[0])
+			got += fmt.Sprint(m.ID[0])
 		}
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

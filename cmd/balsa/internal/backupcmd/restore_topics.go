@@ -105,26 +105,28 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 				"and `import`, and let a queue's workers finish its messages there",
 			"this is the backup of cluster %s, not of the cluster that answers", r.latest.ClusterID)
 	}
-	found, err := r.reader.Candidates(ctx, r.request.Topics, min(from, r.request.At), to)
+	found, err := r.reader.Candidates(ctx, r.request.Topics, min(from, r.request.At), to, r.request.At)
 	if err != nil {
 		return err
+	}
+	if caveat := found.Caveat(); caveat != "" {
+		cli.Warnf(r.std, "%s", caveat)
 	}
 	for _, name := range r.request.Topics {
 		if r.restores(name) != nil {
 			continue
 		}
-		c, err := r.choose(ctx, name, found[name])
+		c, err := r.choose(ctx, name, found.Named(name))
 		if err != nil {
 			return err
 		}
 		// The point is not rounded down to an object: that would hide the loss of the last rounds.
 		w := &wanted{name: cmp.Or(r.topicOf(r.Rename), name), point: min(r.request.At, c.Last)}
 		w.ending = !c.exists && r.request.At >= c.Last
-		version, err := r.reader.Version(ctx, w.point)
-		if err != nil {
+		if w.image, err = r.reader.ImageWith(ctx, &c.Candidate, w.point); err != nil {
 			return err
 		}
-		w.image, w.old = version.Image, version.Image.Topics[c.Topic.ID]
+		w.old = w.image.Topics[c.ID]
 		if w.configs, err = r.withTopicConfigs(w.old.OwnConfigs()); err != nil {
 			return err
 		}

@@ -93,7 +93,7 @@ func (v *verification) checkSegments(ctx context.Context, nodes []raft.NodeID) e
 	}
 	v.verifyResult.Topics, v.Partitions, v.unproven = result.Topics, result.Partitions, len(result.Unproven) > 0
 	for _, name := range v.request.Topics {
-		if result.Inventory && !slices.Contains(result.Known, name) {
+		if v.plan == nil && result.Inventory && !slices.Contains(result.Known, name) { // a plan has them all
 			return cli.Failf("`balsa topic list` shows the topics", "the archive knows no topic %q", name)
 		}
 	}
