@@ -69,7 +69,9 @@ func (w *Writer) drop(c *chain) {
 	w.wakeUps.Cancel(&c.wakeUp)
 	delete(w.chains, c.ID)
 	delete(w.awake, c.ID)
-	w.proof.stale = true
+	if w.proof.stale = true; !c.current || w.Journal.latest().Topics[c.ID.Topic] != nil {
+		w.listedAll = 0
+	}
 }
 
 // quietRounds is the number of rounds without a change after which a chain may rest. The cut of the

@@ -134,3 +134,34 @@ func TestTheConfirmerAgreesWithConfirm(t *testing.T) {
 		t.Error("the Confirmer has looked at lists that it knows")
 	}
 }
+
+func TestAVouchRefersToTheLastList(t *testing.T) {
+	var written []int64
+	for _, partitions := range []int{3, 60} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newIdleFixture(t, partitions)
+			idle := func() (losses []error) {
+				for range 4 {
+					f.now = f.now.Add(vouchInterval)
+					f.round()
+				}
+				_, plan := f.restore(Latest)
+				return plan.Losses
+			}
+			idle()
+			m := f.metered()
+			losses := idle()
+			written = append(written, m.written.Load())
+			f.now = f.now.Add(retention.snapshotAge()) // a restore then begins after the list
+			if losses = append(losses, idle()...); len(losses) > 0 {
+				t.Errorf("idle partitions have lost %v", losses)
+			}
+			if f.depose(true); len(idle()) != 1 {
+				t.Errorf("one partition has no leader, and the restore finds %v", idle())
+			}
+		})
+	}
+	if written[1] > written[0]*11/10 {
+		t.Errorf("%d bytes for 3 and 60 idle partitions", written)
+	}
+}

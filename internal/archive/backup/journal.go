@@ -48,6 +48,16 @@ func (j *Journal) Changed() uint64 {
 	return j.changed
 }
 
+// latest returns the node's metadata.
+func (j *Journal) latest() *cluster.Image {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.image == nil {
+		return cluster.NewImage()
+	}
+	return j.image
+}
+
 // take returns the latest image, and the records since the last call if it has them all.
 func (j *Journal) take() (image *cluster.Image, records []cluster.Record, unbroken bool) {
 	j.mu.Lock()

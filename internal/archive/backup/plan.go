@@ -29,6 +29,7 @@ type Plan struct {
 	Missing []error
 
 	reader   *Reader
+	vouchers vouchers // of Replay
 	wanted   func(*cluster.Topic) bool
 	required []string      // the topics that Image must have
 	since    int64         // the time from which all objects are needed

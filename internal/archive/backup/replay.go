@@ -197,6 +197,7 @@ func (p *Plan) replayEntries(ctx context.Context, groups map[raft.GroupID]*Group
 	if err != nil {
 		return err
 	}
+	p.vouchers = newVouchers(p.Groups)
 	rests := func(yield func(span[read[name, start]]) bool) {
 		for first := range readAhead(ctx, each(names), aheadObjects, p.readStart) {
 			path := p.reader.timeline.path(first.key)
@@ -242,11 +243,7 @@ func (p *Plan) replayObject(ctx context.Context, n name, body io.Reader, groups 
 		return fmt.Errorf("read %s: %w", p.reader.timeline.path(n), err)
 	}
 	p.expect(table.before)
-	for _, id := range table.current {
-		if g := groups[id]; g != nil && g.Snapshot != nil {
-			g.see(n.time)
-		}
-	}
+	p.vouchers.see(n, &table, groups)
 	chunks := &object.Scanner{Body: body}
 	for _, section := range table.sections {
 		g := groups[section.id]

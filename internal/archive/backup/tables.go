@@ -22,6 +22,9 @@ type entriesTable struct {
 	// them a reader tells an idle group from one whose backup has stopped.
 	current  []raft.GroupID
 	sections []section
+	// currentSince, if not 0, adds to current all groups that the node has listed there since that time,
+	// or whose snapshot it has written later. It needs changesLevel.
+	currentSince int64
 }
 
 // section is a run of one group's entries. One without chunks says that the backup lacks some of
@@ -40,6 +43,9 @@ func (t *entriesTable) Fields(f *wire.Fields) {
 		groupFields(f, &s.id)
 		chunkFields(f, &s.chunks)
 	})
+	if t.currentSince != 0 || f.More() {
+		wire.Int(f, &t.currentSince)
+	}
 }
 
 // Snapshot is a point from which a group's log can be replayed.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -32,17 +31,6 @@ type bundle struct {
 	point bool
 }
 
-// vouchInterval is how often a node lists the groups whose backup is current. It is below staleAge.
-const vouchInterval = 4 * time.Minute
-
-// isVouchDue reports whether the round at a time lists the current groups. The nodes take turns, so
-// that the requests of an idle cluster are spread.
-func (w *Writer) isVouchDue(at int64) bool {
-	interval := vouchInterval.Milliseconds()
-	phase := int64(w.Node) * interval / 3
-	return (at+phase)/interval != (w.vouched+phase)/interval
-}
-
 // writeEntries writes the entries of the groups up to their cuts, and names the groups that stay
 // behind. It writes an object without entries if a reader needs this round to know that the last
 // one is complete or that a group has caught up, or to vouch for idle groups.
@@ -54,35 +42,21 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 		}
 	}()
 	before, open := w.ledger.list(at)
-	var current []*chain
 	var behind []section
-	point, vouchDue := false, w.isVouchDue(at)
+	point, vouch := false, w.planVouch(at, chains)
 	for _, c := range chains {
 		wasBehind := c.behind
 		if c.behind = c.staysBehind(runs[c]); c.behind {
 			behind = append(behind, section{id: c.ID})
 		}
-		caughtUp := wasBehind && c.isCurrent() // by a snapshot; entries speak for themselves
-		if caughtUp || (vouchDue || !c.vouched) && (c.current || c.isCurrent()) {
-			current = append(current, c)
-		}
 		point = point || wasBehind || c.behind
 	}
-	if vouchDue {
-		for id, c := range w.chains {
-			if w.awake[id] == nil {
-				current = append(current, c)
-			}
-		}
-	}
-	if len(runs) == 0 && !open && len(current) == 0 && !point {
+	if len(runs) == 0 && !open && vouch.isEmpty() && !point {
 		return err
 	}
 	bundles := pack(runs)
 	bundles[0].table.before = before
-	for _, c := range current {
-		bundles[0].table.current = append(bundles[0].table.current, c.ID)
-	}
+	vouch.addTo(&bundles[0].table)
 	bundles[0].table.sections, bundles[0].point = append(bundles[0].table.sections, behind...), point
 	var uploads errgroup.Group
 	uploads.SetLimit(uploadConcurrency)
@@ -94,12 +68,7 @@ func (w *Writer) writeEntries(ctx context.Context, at int64, chains []*chain) er
 	}
 	err = errors.Join(err, uploads.Wait())
 	if advance(bundles, chains, at); bundles[0].err == nil {
-		for _, c := range current {
-			c.vouched = true
-		}
-		if vouchDue && len(current) > 0 {
-			w.vouched = at
-		}
+		w.noteVouch(at, &vouch)
 	}
 	return err
 }

@@ -68,7 +68,8 @@ type Writer struct {
 	controls  bool                    // the node was the controller in the last round
 	last      int64                   // the time of the last round; see timeOf
 	unsure    bool                    // the store may have later times than last
-	vouched   int64                   // the time of the last round that listed all current groups
+	vouched   int64                   // the time of the last round that vouched for all current groups
+	listedAll int64                   // that of the last round that listed all groups; 0 if the node has lost one since
 	failure   error                   // of the present round's snapshots
 	metadata  storedMetadata
 	proof     prover
