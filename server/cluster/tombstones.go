@@ -113,7 +113,7 @@ func (img *Image) Deleted(topic TopicID) bool {
 // backupTombstones is the length of each list in a backup.
 const backupTombstones = 64
 
-// BackupSnapshot is Snapshot with only the latest tombstones, because a backup repeats it with each change. A
+// BackupSnapshot is Snapshot with only the latest tombstones, because a backup repeats it often. A
 // restored cluster has no logs of deleted topics, only the groups' offsets of the very last ones.
 func (img *Image) BackupSnapshot() []byte {
 	short := *img

@@ -130,8 +130,9 @@ func (n *Node) Leader() replica.Leader {
 // AddIdle adds a tiered topic with so many partitions. They elect their leaders in the background.
 func (n *Node) AddIdle(id cluster.TopicID, partitions int) {
 	topic := cluster.Topic{
-		ID: id, Name: id.String(), Partitions: slices.Repeat([]cluster.Partition{{Replicas: []raft.NodeID{1}}}, partitions),
-		Configs: map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1000"},
+		ID: id, Name: id.String(),
+		Partitions: slices.Repeat([]cluster.Partition{{Replicas: []raft.NodeID{1}}}, partitions),
+		Configs:    map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1000"},
 	}
 	n.Image = n.Image.Apply(n.Image.Version+1, []cluster.Record{cluster.TopicCreated{Topic: topic}})
 	n.manager.Sync(n.Image)

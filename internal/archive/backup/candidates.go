@@ -33,7 +33,7 @@ func (f *Found) Named(name string) []Candidate {
 	return slices.DeleteFunc(slices.Clone(f.Topics), func(c Candidate) bool { return c.Name != name })
 }
 
-// Caveat says what the search may have missed; "" if nothing.
+// Caveat returns a warning if the search may have missed a topic, and else "".
 func (f *Found) Caveat() string {
 	if f.Unread == 0 {
 		return ""

@@ -107,7 +107,7 @@ func TestARestingChainMissesNothing(t *testing.T) {
 		f.depose(true)
 		f.round()
 		if f.round(); point == 0 || len(f.writer.Report().Groups) != 1 {
-			t.Errorf("the point was %d, and after the loss of one leadership the report is %+v", point, f.writer.Report())
+			t.Errorf("the point was %d, and a deposed leader reports %+v", point, f.writer.Report())
 		}
 	})
 }
@@ -118,7 +118,8 @@ func TestTheConfirmerAgreesWithConfirm(t *testing.T) {
 	leader := Report{Lists: 2, Groups: []GroupProof{{id, 2}}}
 	var c Confirmer
 	for _, rounds := range [][2][]int64{
-		{{1}, {1}}, {{1, 2}, {1}}, {{1, 2}, {1, 2}}, {{1, 2, 3}, {1, 2}}, {{2, 3, 4, 5}, {2}}, {{5, 6}, nil}, {{6, 7}, {7}},
+		{{1}, {1}}, {{1, 2}, {1}}, {{1, 2}, {1, 2}}, {{1, 2, 3}, {1, 2}},
+		{{2, 3, 4, 5}, {2}}, {{5, 6}, nil}, {{6, 7}, {7}},
 	} {
 		a, b := controller, leader
 		if a.Rounds, b.Rounds = rounds[0], rounds[1]; b.Rounds == nil {

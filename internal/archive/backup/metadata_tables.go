@@ -5,7 +5,7 @@ import (
 	"balsa/server/cluster"
 )
 
-// The part of an object with metadata tells what it holds. A series is a full copy and the changes
+// The part of an object with metadata tells its content. A series is a full copy and the changes
 // after it, whose parts count on from partFirst. All its objects have the same node and nonce.
 const (
 	partAlone = 0 // a full copy without exclusive queues, which no changes follow

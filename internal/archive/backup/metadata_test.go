@@ -76,7 +76,8 @@ func (f *fixture) apply(records ...cluster.Record) {
 func (f *fixture) amqp(ops ...routing.Operation) {
 	f.T.Helper()
 	settings := config.Default()
-	d := cluster.NewDecider(&settings, func(raft.NodeID) bool { return true }, rand.New(rand.NewPCG(f.Image.Version, 1)))
+	random := rand.New(rand.NewPCG(f.Image.Version, 1))
+	d := cluster.NewDecider(&settings, func(raft.NodeID) bool { return true }, random)
 	results, err := routing.Do(f.T.Context(), func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 		decision, err := d.Decide(f.Image, req)
 		f.apply(decision.Records...)
@@ -95,7 +96,8 @@ func (f *fixture) declare(queue string, connection routing.Holder) routing.Opera
 	f.T.Helper()
 	q := &routing.Queue{Name: routing.Name{VHost: "/", Name: queue}, Exclusive: connection}
 	binding := &routing.Binding{Source: routing.Name{VHost: "/", Name: "amq.topic"}, Destination: queue, Key: queue}
-	f.amqp(routing.Operation{Entry: q, Connection: connection}, routing.Operation{Entry: binding, Connection: connection})
+	f.amqp(routing.Operation{Entry: q, Connection: connection},
+		routing.Operation{Entry: binding, Connection: connection})
 	return routing.Operation{Verb: routing.Delete, Entry: q, Connection: connection}
 }
 
@@ -144,7 +146,7 @@ func TestExclusiveQueuesCauseNoUpload(t *testing.T) {
 			f.audit()
 			f.round()
 			for i := range 10 {
-				deletion := f.declare(fmt.Sprint("guest-", i), routing.Holder{Process: routing.Process{Node: 1}, Number: 1})
+				deletion := f.declare(fmt.Sprint("guest-", i), routing.Holder{Number: 1})
 				f.round()
 				f.amqp(deletion)
 			}
@@ -232,7 +234,7 @@ func TestEveryVersionOfTheMetadataComesBack(t *testing.T) {
 			for range 2 { // with and without the indexes
 				found, err := f.reader().Topics(t.Context(), 0, last)
 				if f.Must(err); len(found.Topics) != len(want) || found.Unread != 0 {
-					t.Errorf("seed %d: %d topics, want %d; %v are unread", seed, len(found.Topics), len(want), found.Unread)
+					t.Errorf("seed %d: %d topics, want %d; %s", seed, len(found.Topics), len(want), found.Caveat())
 				}
 				for _, got := range found.Topics {
 					c := *want[got.ID]

@@ -119,7 +119,8 @@ func (c *Confirmer) Confirm(reports []*Report) (point int64, lacking []raft.Grou
 	for _, r := range reports {
 		last := c.reports[r.Lists]
 		sameLists = sameLists && r.Lists != 0 && last != nil
-		sameRounds = sameRounds && sameLists && last.MetadataSince == r.MetadataSince && slices.Equal(last.Rounds, r.Rounds)
+		sameRounds = sameRounds && sameLists && last.MetadataSince == r.MetadataSince &&
+			slices.Equal(last.Rounds, r.Rounds)
 	}
 	if sameLists && sameRounds {
 		return c.point, c.lacking

@@ -121,7 +121,8 @@ func (s *search) takeIndex(index name, table *indexTable) {
 		}
 	}
 	before, last := s.versionAt(table.after), s.versionAt(index.time)
-	if objects != table.objects || before >= 0 && (s.versions[before].time != table.after || last-before > int(objects)) {
+	if objects != table.objects ||
+		before >= 0 && (s.versions[before].time != table.after || last-before > int(objects)) {
 		return
 	}
 	for i := max(before+1, 1); i <= last; i++ {

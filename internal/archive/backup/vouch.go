@@ -31,7 +31,7 @@ type vouch struct {
 	periodic, whole bool
 }
 
-// planVouch returns the vouch of a round. It lists each new chain, and those that a snapshot has
+// planVouch returns the vouch of a round. It lists each new chain, and each chain that a snapshot has
 // brought up to date; entries speak for themselves. It comes before the round notes which are behind.
 func (w *Writer) planVouch(at int64, chains []*chain) (v vouch) {
 	current := func(c *chain) bool { return c.current || c.isCurrent() }

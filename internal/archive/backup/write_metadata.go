@@ -55,7 +55,7 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 	}
 	if changed {
 		if err := w.storeMetadata(ctx, at, old); err != nil {
-			w.endMetadata(ctx) // the object may exist, so no further one can tell what it follows
+			w.endMetadata(ctx) // the object may exist, so the series and the index cannot go on
 			return err
 		}
 	}

@@ -62,7 +62,7 @@ type Writer struct {
 	// Used by the goroutine of Run only.
 	watch     replica.Watch
 	chains    map[raft.GroupID]*chain
-	awake     map[raft.GroupID]*chain // those that take part in rounds; see follow.go
+	awake     map[raft.GroupID]*chain // the chains that take part in rounds; see follow.go
 	wakeUps   timers.Heap             // of the others
 	suspected int64                   // suspectUpTo when all chains were last woken
 	controls  bool                    // the node was the controller in the last round

@@ -10,7 +10,7 @@ import (
 	"balsa/raft"
 )
 
-// schedule decides which partitions to look at: those that have changed, and those whose time has come.
+// schedule has the Tier look at a partition when that has changed, or when its next step is due.
 // It belongs to the goroutine of Run.
 type schedule struct {
 	*Tier

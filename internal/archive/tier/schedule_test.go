@@ -85,7 +85,8 @@ func TestNewTopicsCostTheInventoryNoMoreInALargeCluster(t *testing.T) {
 			})
 			run(t, w.Run)
 			const intervals = 100
-			if time.Sleep(intervals * inventoryWriteInterval); bytes.Load() > intervals*inventoryPace || bytes.Load() == 0 {
+			time.Sleep(intervals * inventoryWriteInterval)
+			if bytes.Load() > intervals*inventoryPace || bytes.Load() == 0 {
 				t.Errorf("%d topics: %d bytes", topics, bytes.Load())
 			}
 		})

@@ -79,11 +79,12 @@ func (a *Archive) judgeBackup(reports []*protocol.Health) {
 		waiting += int64(n.BackupWaiting)
 	}
 	a.findPoint(reports, loss)
+	remedy := "each partition needs a leader that can write to the store, the store must keep up, " +
+		"and the nodes' clocks must agree; see docs/archive.md#how-far-it-is-behind"
 	if lacking != "" {
 		lacking = "; it lacks " + lacking
+		remedy += ". Meanwhile no round since that partition's last snapshot expires, so the store grows"
 	}
-	const remedy = "each partition needs a leader that can write to the store, the store must keep up, " +
-		"and the nodes' clocks must agree; see docs/archive.md#how-far-it-is-behind"
 	switch {
 	case loss != nil:
 		a.judgeLoss(loss)

@@ -197,7 +197,9 @@ func (a *Archiver) Run(ctx context.Context, c Cluster) {
 
 // led returns the node's replicas without the exclusive queues.
 func (a *Archiver) led() replica.Source {
-	return a.Replicas().Without(func(l replica.Leader) bool { return backup.IsExclusive(a.Machine.Image(), l.ID.Topic) })
+	return a.Replicas().Without(func(l replica.Leader) bool {
+		return backup.IsExclusive(a.Machine.Image(), l.ID.Topic)
+	})
 }
 
 // ledMetadata returns the metadata if this node leads its group, and else nil. With confirm it

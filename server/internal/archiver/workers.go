@@ -42,7 +42,8 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 		w.backup = backup.NewWriter(backup.Config{
 			Store: a.leased, Archive: claimed.ID(), Timeline: backup.TimelineOf(claimed), Node: raft.NodeID(s.NodeID),
 			Retention: backup.Retention(s.BackupRetention), Lease: a.lease, Led: a.led(), PlanCut: c.Host.PlanCut,
-			Journal: a.journal, LacksSegments: w.tier.LacksSegments, Idle: a.idle.Load, Health: a.health, Logger: a.Logger,
+			Journal: a.journal, LacksSegments: w.tier.LacksSegments, Idle: a.idle.Load,
+			Health: a.health, Logger: a.Logger,
 			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool {
 				return a.Resolver.TopicConfig(image, t).Tiered
 			},
