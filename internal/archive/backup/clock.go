@@ -42,6 +42,11 @@ func (w *Writer) observe(ctx context.Context, cut time.Time) error {
 		if names, err = r.list(ctx, r.hours[i]); len(names) > 0 && isAhead(names[len(names)-1].time, cut) {
 			w.last = max(w.last, names[len(names)-1].time)
 		}
+		for _, n := range names {
+			if n.kind == kindMetadata {
+				w.metadata.after = max(w.metadata.after, n.time)
+			}
+		}
 	}
 	w.unsure = err != nil
 	return err

@@ -32,7 +32,8 @@ type fixture struct {
 	writer  *Writer
 	auditor *auditor
 	now     time.Time
-	deposed bool // see depose
+	deposed bool      // see depose
+	epoch   log.Epoch // of the metadata
 	visits  atomic.Int64
 }
 
@@ -71,6 +72,7 @@ func (f *fixture) newWriter() {
 		Journal: new(Journal), PlanCut: func(time.Time) {}, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
 		Led:           f.Counted(&f.visits).Without(func(replica.Leader) bool { return f.deposed }),
 		Metadata:      func(context.Context, bool) *cluster.Image { return f.observed(f.Image) },
+		Epoch:         func() log.Epoch { return f.epoch },
 		IsTiered:      func(_ *cluster.Image, t *cluster.Topic) bool { return t.Configs["remote.storage.enable"] == "true" },
 		LacksSegments: func(raft.GroupID) bool { return false },
 		Idle:          func() bool { return false },

@@ -17,8 +17,10 @@ func (n name) isCopy() bool { return n.kind == kindMetadata && n.part <= partFir
 
 // follows reports whether the object has the next changes after another one.
 func (n name) follows(before name) bool {
-	return n.part > partFirst && n.part == before.part+1 && n.node == before.node && n.nonce == before.nonce
+	return n.part > partFirst && n.part == before.part+1 && n.inSeriesOf(before)
 }
+
+func (n name) inSeriesOf(other name) bool { return n.node == other.node && n.nonce == other.nonce }
 
 // metadataTable is an object with the cluster's metadata.
 type metadataTable struct{ image []byte }

@@ -48,25 +48,36 @@ func (r *Reader) First(ctx context.Context) (int64, error) {
 
 // Version returns the metadata at a time: the last full copy, with the changes after it. If one of
 // these objects is lost, it returns the version before that. The error may be ErrNoBackup.
-func (r *Reader) Version(ctx context.Context, at int64) (Version, error) {
+//
+// The last upload of a deposed controller may have a later time than its successor's copy. So if the
+// newest object belongs to an earlier series, that is read too, and the higher version counts.
+func (r *Reader) Version(ctx context.Context, at int64) (best Version, _ error) {
 	var later []name // the newest first
+	passed := false  // the place of the newest object's copy
 	for n, err := range r.backward(ctx, kindMetadata, at) {
 		if err != nil {
 			return Version{}, err
 		}
-		if !n.isCopy() {
-			later = append(later, n)
+		if later = append(later, n); !n.isCopy() {
 			continue
 		}
-		s, err := r.series(ctx, n)
-		if err == nil {
-			return r.advance(ctx, s, later)
+		if best.Image == nil || n.inSeriesOf(later[0]) {
+			v, err := r.readSeries(ctx, n, later)
+			if err != nil && !r.skipDamaged(n, err) {
+				return Version{}, err
+			}
+			if err == nil && (best.Image == nil || v.Image.Version > best.Image.Version) {
+				best = v
+			}
 		}
-		if !r.skipDamaged(n, err) {
-			return Version{}, err
+		if passed = passed || n.node == later[0].node; passed && best.Image != nil {
+			break
 		}
 	}
-	return Version{}, ErrNoBackup
+	if best.Image == nil {
+		return Version{}, ErrNoBackup
+	}
+	return best, nil
 }
 
 // firstVersion returns the oldest metadata that can be read, if it is not after a time.
@@ -113,8 +124,13 @@ func (r *Reader) series(ctx context.Context, n name) (*series, error) {
 	return s, nil
 }
 
-// advance returns the version after those of the later objects that continue a series without a hole.
-func (r *Reader) advance(ctx context.Context, s *series, later []name) (Version, error) {
+// readSeries returns the version after a full copy, and after those of the later objects that continue
+// it without a hole.
+func (r *Reader) readSeries(ctx context.Context, first name, later []name) (Version, error) {
+	s, err := r.series(ctx, first)
+	if err != nil {
+		return Version{}, err
+	}
 	names, last := []name(nil), s.name
 	for _, n := range slices.Backward(later) {
 		if n.follows(last) {

@@ -28,6 +28,9 @@ type storedMetadata struct {
 	last     name           // its object
 	copyTime int64          // of the series' full copy
 	room     int64          // for further changes in the series; see objectCost
+	// after is the time of the last metadata that observe has seen. A copy with an earlier time would
+	// be hidden by it.
+	after int64
 	// retentionTime is when the stored retention was last compared with the node's; 0: it is due.
 	retentionTime int64
 	index         indexTable // of the objects since the last index
@@ -38,6 +41,9 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 	m := &w.metadata
 	if image == nil {
 		w.endMetadata(ctx)
+		return nil
+	}
+	if at <= m.after {
 		return nil
 	}
 	if m.index.objects > 0 && hourOf(at) != hourOf(m.last.time) {

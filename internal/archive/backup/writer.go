@@ -39,7 +39,8 @@ type Config struct {
 	// Metadata returns the latest metadata if this node leads its group, and else nil. With confirm
 	// it first makes sure that there is no later leader.
 	Metadata func(ctx context.Context, confirm bool) *cluster.Image
-	Journal  *Journal // observes the same metadata
+	Epoch    func() log.Epoch // of the metadata's group
+	Journal  *Journal         // observes the same metadata
 	IsTiered func(*cluster.Image, *cluster.Topic) bool
 	// LacksSegments reports whether the store has lost segments of a partition that no disk has.
 	LacksSegments func(raft.GroupID) bool
@@ -66,6 +67,7 @@ type Writer struct {
 	wakeUps   timers.Heap             // of the others
 	suspected int64                   // suspectUpTo when all chains were last woken
 	controls  bool                    // the node was the controller in the last round
+	epoch     log.Epoch               // of the metadata, in the last round
 	last      int64                   // the time of the last round; see timeOf
 	unsure    bool                    // the store may have later times than last
 	vouched   int64                   // the time of the last round that vouched for all current groups
@@ -195,9 +197,12 @@ func (w *Writer) Finish(ctx context.Context) error {
 
 // round writes the entries up to a cut, and the metadata.
 func (w *Writer) round(ctx context.Context, cut time.Time, chains []*chain) error {
-	image := w.Metadata(ctx, false)
+	epoch, image := w.Epoch(), w.Metadata(ctx, false)
 	changed := w.Journal.Changed()
-	w.unsure, w.controls = w.unsure || image != nil && !w.controls, image != nil
+	if image != nil && (!w.controls || epoch != w.epoch) { // another controller may have written
+		w.unsure, w.metadata = true, storedMetadata{}
+	}
+	w.controls, w.epoch = image != nil, epoch
 	err := w.observe(ctx, cut)
 	if err == nil {
 		w.last = w.timeOf(cut)

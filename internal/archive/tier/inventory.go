@@ -23,8 +23,8 @@ import (
 //
 // Each node keeps a store.Series: the topics that exist, and the archived range of each
 // partition that it leads or has led. The object follows the catalogs within a few seconds, and
-// the topics without segments within minutes. The nodes
-// never act on it, so a wrong or lost inventory harms no record.
+// the topics without segments within minutes. The nodes never act on it, so a wrong or lost
+// inventory harms no record.
 
 const inventoryPrefix = "inventory-"
 

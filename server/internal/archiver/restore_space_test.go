@@ -59,7 +59,7 @@ func testBackedUp(t *testing.T, configs []string, test func(*backedUp)) {
 			Metadata:      func(context.Context, bool) *cluster.Image { return n.Image },
 			IsTiered:      func(*cluster.Image, *cluster.Topic) bool { return len(configs) > 0 },
 			LacksSegments: func(raft.GroupID) bool { return false }, Health: n.Health, Logger: logger,
-			Idle: never, Journal: journal,
+			Idle: never, Journal: journal, Epoch: func() log.Epoch { return 1 },
 		})
 		tiering := tier.New(tier.Config{
 			Store: n.Store, Led: n.Manager().Led(), Pace: timers.NewPacer(0), Health: n.Health, Logger: logger,

@@ -10,6 +10,7 @@ import (
 	"balsa/internal/archive/health"
 	"balsa/internal/archive/lease"
 	"balsa/internal/archive/tier"
+	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
 )
@@ -47,6 +48,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool {
 				return a.Resolver.TopicConfig(image, t).Tiered
 			},
+			Epoch: func() log.Epoch { return c.Metadata.Leadership().Epoch },
 			Metadata: func(ctx context.Context, confirm bool) *cluster.Image {
 				return a.ledMetadata(ctx, c, confirm)
 			},
