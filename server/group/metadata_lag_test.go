@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/tagged"
 )
 
 // failoverToLaggard lets a node with older metadata lead, and returns what lets it catch up.
@@ -49,6 +51,27 @@ func TestDescribeShareOffsetsWaitsForTheMetadataOfATopic(t *testing.T) {
 	h.expect("it does", describe(), "t")
 	h.failoverToLaggard(newFakeTopics("t"))
 	h.expect("a node does not know its last partition", describe(), "COORDINATOR_LOAD_IN_PROGRESS")
+}
+
+// An empty list would tell the client that the queue has no group.
+func TestReadersOfAnUnknownTopicAreListed(t *testing.T) {
+	h := newHarness(t)
+	h.alter("g", "t", 0, 0, 0)
+	readers := func(topic string) (names string) {
+		req := kmsg.NewPtrListGroupsRequest()
+		req.UnknownTags.Set(tagged.Readers, []byte(topic))
+		for _, g := range (*h.send("c", req)).(*kmsg.ListGroupsResponse).Groups {
+			names += g.Group
+		}
+		return names
+	}
+	catchUp := h.failoverToLaggard(newFakeTopics())
+	h.expect("the node does not know the topic", readers("t"), "g")
+	catchUp()
+	h.expect("it does", readers("t"), "g")
+	h.expect("another topic", readers("u"), "")
+	h.deleteGroup("g")
+	h.expect("the group is deleted", readers("t"), "")
 }
 
 func TestDeleteShareOffsetsWaitsForTheMetadataOfATopic(t *testing.T) {
