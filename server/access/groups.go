@@ -2,11 +2,14 @@ package access
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
+	"balsa/internal/tagged"
+	"balsa/protocol"
 )
 
 // needGroup says whether the caller may run an operation on a group that the request names.
@@ -79,7 +82,8 @@ func (r *Rights) needTopics(op kmsg.ACLOperation, topics []string) bool {
 
 // ListGroups needs nothing. The answer has the groups that the caller may describe, or all if it
 // may describe the cluster.
-func ListGroups(r *Rights, _ kmsg.Request) Verdict {
+func ListGroups(r *Rights, request kmsg.Request) Verdict {
+	r.hideReaders(request.(*kmsg.ListGroupsRequest))
 	if r.MayCluster(kmsg.ACLOperationDescribe) {
 		return Verdict{}
 	}
@@ -88,6 +92,20 @@ func ListGroups(r *Rights, _ kmsg.Request) Verdict {
 			return !r.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, g.Group)
 		})
 	})
+}
+
+// hideReaders removes the topics that the caller may not describe from tagged.Readers. The answer would
+// tell that they exist, and which groups read them.
+func (r *Rights) hideReaders(req *kmsg.ListGroupsRequest) {
+	if !protocol.HasTag(&req.UnknownTags, tagged.Readers) {
+		return
+	}
+	topics := strings.Fields(string(protocol.BytesTag(&req.UnknownTags, tagged.Readers)))
+	topics = slices.DeleteFunc(topics, func(topic string) bool {
+		return !r.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
+	})
+	req.UnknownTags = kmsg.Tags{} // the copies of a request for other brokers share the tags
+	req.UnknownTags.Set(tagged.Readers, []byte(strings.Join(topics, " ")))
 }
 
 // DeleteGroups needs Delete on each group.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/tagged"
 	"balsa/protocol"
 	"balsa/server/acl"
 	"balsa/server/cluster"
@@ -381,5 +382,14 @@ func BenchmarkThousandTopics(b *testing.B) {
 		if !r.needTopics(kmsg.ACLOperationRead, names) {
 			b.Fatal("refused")
 		}
+	}
+}
+
+func TestReadersOfAHiddenTopicAreNotTold(t *testing.T) {
+	req := kmsg.NewPtrListGroupsRequest()
+	req.UnknownTags.Set(tagged.Readers, []byte("secret t"))
+	ListGroups(alice(t, "DESCRIBE cluster", "DESCRIBE topic t"), req)
+	if asked := string(protocol.BytesTag(&req.UnknownTags, tagged.Readers)); asked != "t" {
+		t.Errorf("the coordinator is asked for the readers of %q", asked)
 	}
 }
