@@ -43,11 +43,29 @@ func (c *Controller) decide(ctx context.Context, request identity, decide func(*
 			return answer{response: d.Response, version: img.Version}, nil
 		}
 		a, applied, err := c.replicate(ctx, img.Version, request.nonce(c.Nonce()), d)
+		if applied {
+			c.logDeletions(img, d.Records)
+		}
 		if err != nil || applied {
 			return a, err
 		}
 		// Another entry was applied first: one of an earlier leader, or one of this node whose
 		// caller had given up. Decide again, from the new image.
+	}
+}
+
+// logDeletions logs the topics of img that records have deleted. Exclusive and auto-delete queues come and
+// go with their clients, so their end is routine.
+func (c *Controller) logDeletions(img *cluster.Image, records []cluster.Record) {
+	for _, r := range records {
+		deleted, ok := r.(cluster.TopicDeleted)
+		t := img.Topics[deleted.ID]
+		if !ok || t == nil {
+			continue
+		}
+		if q := img.Routing.Queue(t.Name); q == nil || !q.IsExclusive() && !q.AutoDelete {
+			c.Logger.Info("topic deleted", "topic", t.Name, "id", t.ID.String(), "partitions", len(t.Partitions))
+		}
 	}
 }
 

@@ -20,13 +20,17 @@ func (c *Controller) Run(ctx context.Context) {
 	var tokens sync.WaitGroup
 	tokens.Go(func() { c.removeTokens(ctx) })
 	defer tokens.Wait()
-	wasRegistered, removed := false, false
+	wasRegistered, removed, controlled := false, false, false
 	var endpointsTried time.Time
 	for ctx.Err() == nil {
 		img, imageChanged := c.Machine.Watch()
 		l, leaderChanged := c.Machine.WatchLeadership()
 		pause := time.Duration(0) // 0: wait for a change
-		if l.Leader == c.Broker.ID && l.Ready {
+		controls := l.Leader == c.Broker.ID && l.Ready
+		if controls && !controlled && len(img.Brokers) > 1 {
+			c.Logger.Info("this node is the controller", "epoch", l.Epoch)
+		}
+		if controlled = controls; controls {
 			if err := c.bootstrap(ctx); err != nil {
 				c.Logger.Warn("could not set up the cluster, trying again", "err", err)
 				pause = retryInterval
