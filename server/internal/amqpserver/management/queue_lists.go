@@ -1,11 +1,11 @@
 package management
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
 	"balsa/internal/rules/routing"
-	"balsa/server/acl"
 	"balsa/server/cluster"
 )
 
@@ -27,8 +27,7 @@ type queueList struct {
 
 // viewer has all that decides which queues of an image a request sees.
 type viewer struct {
-	user      acl.Principal
-	host      string
+	rights    any // see access.Rights.Key
 	vhost     string
 	allVHosts bool
 }
@@ -36,10 +35,7 @@ type viewer struct {
 // visibleNames returns the names of visibleQueues. The result is read-only.
 func (r *request) visibleNames() []routing.Name {
 	vhost, named := r.path["vhost"]
-	key, c := viewer{vhost: vhost, allVHosts: !named}, &r.queueLists
-	if r.rights != nil {
-		key.user, key.host = r.caller.Principal, r.caller.Host
-	}
+	key, c := viewer{rights: r.rights.Key(), vhost: vhost, allVHosts: !named}, &r.queueLists
 	c.mu.Lock()
 	list := c.lists[key]
 	c.mu.Unlock()
@@ -59,7 +55,7 @@ func (r *request) visibleNames() []routing.Name {
 // namesAfter returns the visible names, from the list of another image if little has changed since.
 func (r *request) namesAfter(old queueList) (names []routing.Name) {
 	var changed []string
-	known := old.image != nil && old.image.ACLs == r.image.ACLs && cluster.SameBrokerConfigs(old.image, r.image)
+	known := old.image != nil && cluster.SameBrokerConfigs(old.image, r.image)
 	if known {
 		changed, known = cluster.ChangedNames(old.image, r.image)
 	}
@@ -69,19 +65,27 @@ func (r *request) namesAfter(old queueList) (names []routing.Name) {
 				names = append(names, name)
 			}
 		}
-		slices.SortFunc(names, compareNames)
+		slices.SortFunc(names, compareListed)
 		return names
 	}
 	names = slices.Clone(old.names)
 	for _, topic := range changed {
 		was, _ := nameOf(old.image.Routing, topic)
-		if i, found := slices.BinarySearchFunc(names, was, compareNames); found && names[i].Topic() == topic {
+		if i, found := slices.BinarySearchFunc(names, was, compareListed); found && names[i].Topic() == topic {
 			names = slices.Delete(names, i, i+1)
 		}
 		if name, visible := r.visibleName(topic); visible && r.image.TopicsByName[topic] != nil {
-			i, _ := slices.BinarySearchFunc(names, name, compareNames)
+			i, _ := slices.BinarySearchFunc(names, name, compareListed)
 			names = slices.Insert(names, i, name)
 		}
 	}
 	return names
+}
+
+// compareListed tells apart two topics with the same name in AMQP. Only one of them has its host's hash.
+func compareListed(a, b routing.Name) int {
+	if order := compareNames(a, b); order != 0 {
+		return order
+	}
+	return cmp.Compare(a.Topic(), b.Topic())
 }
