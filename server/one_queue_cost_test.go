@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"sync/atomic"
 	"testing"
 
@@ -11,7 +12,10 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/client/operator"
+	"balsa/internal/rules/routing"
 	"balsa/internal/tagged"
+	"balsa/protocol/queue"
+	"balsa/test/harness/amqpclient"
 )
 
 // measuredClient counts the bytes of a client's responses.
@@ -35,11 +39,22 @@ func TestOneQueueCostsTheSameAmongMany(t *testing.T) {
 	worker, declared := connectAMQP(t, nodes[0]), 0
 	cost := func(queues int) int64 {
 		for ; declared < queues; declared++ {
-			worker.Do(&amqp.QueueDeclare{Queue: fmt.Sprintf("q%02d", declared), Durable: true})
+			worker.Do(&amqp.QueueDeclare{Queue: fmt.Sprintf("q%02d", declared), Durable: true},
+				amqpclient.Bind("amq.direct", fmt.Sprintf("q%02d", declared), "k"))
 		}
+		worker.Do(amqpclient.Bind("amq.topic", "q00", "k"))
 		client := &measuredClient{Requestor: nodes[0].Client(nodes[0].self())}
-		if _, err := (&operator.Cluster{Client: client}).QueueRouting(t.Context(), "q00"); err != nil {
+		ops := &operator.Cluster{Client: client}
+		if _, err := ops.QueueRouting(t.Context(), "q00"); err != nil {
 			t.Fatal(err)
+		}
+		exchange := routing.Name{VHost: "/", Name: "amq.topic"}
+		around, err := ops.TopologyAround(t.Context(), nil, exchange)
+		if err != nil || len(around.DescribeExchange(exchange).Bindings) != 1 {
+			t.Fatalf("the exchange is %v, %v", around.DescribeExchange(exchange), err)
+		}
+		if groups, err := ops.GroupsAround(t.Context(), "q00"); err != nil || len(groups) != 1 {
+			t.Fatalf("the groups are %v, %v", groups, err)
 		}
 		req := kmsg.NewPtrListGroupsRequest()
 		req.UnknownTags.Set(tagged.Readers, []byte("q00"))
@@ -55,4 +70,38 @@ func TestOneQueueCostsTheSameAmongMany(t *testing.T) {
 	}
 	worker.Do(&amqp.QueueDelete{Queue: "q00"})
 	api.want("GET queues?page=1&page_size=1&columns=name", 200, `"items":[{"name":"q01"}]`)
+}
+
+func TestOneExchangeIsDescribedAsAmongAll(t *testing.T) {
+	nodes, _ := launchNodes(t, configWithManagement)
+	connectAMQP(t, nodes[0]).Do(
+		&amqp.ExchangeDeclare{Exchange: "a", Type: "topic", Durable: true},
+		&amqp.ExchangeDeclare{Exchange: "b", Type: "direct"},
+		&amqp.QueueDeclare{Queue: "q", Durable: true},
+		amqpclient.Bind("a", "q", "x.#"), amqpclient.Bind("a", "q", "y"), amqpclient.Bind("b", "q", "z"),
+		&amqp.ExchangeBind{Bind: amqp.Bind{Source: "b", Destination: "a", Key: "up"}},
+		&amqp.ExchangeBind{Bind: amqp.Bind{Source: "a", Destination: "a", Key: "loop"}},
+	)
+	client := nodes[0].Client(nodes[0].self())
+	ops, queues := &operator.Cluster{Client: client}, queue.New(client)
+	all, err := ops.Topology(t.Context(), queues)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for exchange, incoming := range map[string]int{"a": 1, "b": 0, "": 0, "amq.topic": 0, "missing": 0} {
+		n := routing.Name{VHost: "/", Name: exchange}
+		one, err := ops.TopologyAround(t.Context(), queues, n)
+		got := []any{one.DescribeExchange(n), one.BindingsToExchange(n)}
+		want := []any{all.DescribeExchange(n), all.BindingsToExchange(n)}
+		if err != nil || !reflect.DeepEqual(got, want) || len(one.BindingsToExchange(n)) != incoming {
+			t.Errorf("exchange %q: got %+v, %v, want %+v", exchange, got, err, want)
+		}
+	}
+	api := managementClient{t, http.DefaultClient, "http://" + nodes[0].frontEnds.management.Addr()}
+	api.want("GET exchanges/%2F/a/bindings/destination?columns=routing_key", 200,
+		`[{"routing_key":"loop"},{"routing_key":"up"}]`)
+	api.want("GET bindings/%2F/e/b/e/a?columns=routing_key", 200, `[{"routing_key":"up"}]`)
+	api.want("GET exchanges/%2F/b/bindings/source?columns=routing_key", 200,
+		`[{"routing_key":"up"},{"routing_key":"z"}]`)
+	api.want("GET exchanges/%2F/amq.default/bindings/source?columns=routing_key", 200, `[{"routing_key":"q"}]`)
 }

@@ -145,6 +145,8 @@ const (
 	// Traffic reads the counts of AMQP's exchanges. It has no value in a request, and routing.Traffic in
 	// the response.
 	Traffic = 10051 // DescribeClusterRequest, DescribeClusterResponse
+	// Exchange narrows Topology and Owned to the entries about one exchange. It is a routing.AskedExchange.
+	Exchange = 10052 // DescribeClusterRequest
 	// Owned is an owned.Query, and in the response owned.Things. Only brokers that enforce ACLs answer.
 	Owned = 10070 // DescribeClusterRequest, DescribeClusterResponse
 	// OnlyBindings narrows Owned to the bindings to the query's topic. It has no value.

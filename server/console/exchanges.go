@@ -67,11 +67,11 @@ func (v *visit) exchanges() error {
 }
 
 func (v *visit) describeExchange() error {
-	topology, err := v.ops.Topology(v.r.Context(), v.cluster.Queues)
+	name := routing.Name{VHost: v.r.FormValue("vhost"), Name: v.r.FormValue("name")}
+	topology, err := v.ops.TopologyAround(v.r.Context(), v.cluster.Queues, name)
 	if err != nil {
 		return err
 	}
-	name := routing.Name{VHost: v.r.FormValue("vhost"), Name: v.r.FormValue("name")}
 	e := v.ops.WithTraffic(v.r.Context(), topology).DescribeExchange(name)
 	if e == nil {
 		return &plainError{

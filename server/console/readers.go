@@ -23,7 +23,7 @@ func (v *visit) readers() error {
 	if err != nil {
 		return err
 	}
-	groups, err := v.ops.Groups(ctx)
+	groups, err := v.ops.GroupsAround(ctx, t.Name)
 	if err != nil {
 		return err
 	}

@@ -117,6 +117,10 @@ func oldFetchResponse(req *kmsg.OffsetFetchRequest, g kmsg.OffsetFetchResponseGr
 	return resp
 }
 
+// maxShardFilters is the longest filter of types that each shard reads. With it, a list of consumer groups
+// does not sort the groups of all queues.
+const maxShardFilters = 4
+
 // listGroups lists the groups of all shards that this node coordinates. Clients join the lists of
 // all brokers. While a shard is still loading, the list would be incomplete, so the client gets an
 // error and retries.
@@ -124,7 +128,10 @@ func (h *Host) listGroups(ctx context.Context, client group.Client, req *kmsg.Li
 	resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
 	filter := group.NewFilter(req) // built once, because a request may have many filters
 	everything := *req
-	everything.StatesFilter, everything.TypesFilter = nil, nil
+	everything.StatesFilter = nil
+	if len(req.TypesFilter) > maxShardFilters {
+		everything.TypesFilter = nil
+	}
 	for _, s := range h.allShards() {
 		c := newCall(&everything)
 		s.handle(client, c)

@@ -86,8 +86,10 @@ func (l *Leader) list(req *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	for id, g := range sorted(l.consumers) {
 		add(id, consumerProtocolType, g.stateName(), consumerType)
 	}
-	for id, g := range sorted(l.shares) {
-		add(id, shareProtocolType, g.stateName(), shareType)
+	if len(filter.types) == 0 || filter.types[shareType] {
+		for id, g := range sorted(l.shares) {
+			add(id, shareProtocolType, g.stateName(), shareType)
+		}
 	}
 	for id, g := range sorted(l.streams) {
 		add(id, streamsProtocolType, g.stateName(), streamsType)
@@ -95,10 +97,14 @@ func (l *Leader) list(req *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	for id, g := range sorted(l.classics) {
 		add(id, g.protocolType, g.state.String(), classicType)
 	}
-	for id, s := range sorted(l.state.groups) {
-		if l.classics[id] != nil || l.consumers[id] != nil || l.shares[id] != nil || l.streams[id] != nil || l.deleting[id] > 0 {
-			continue
+	others := map[string]*stored{}
+	for id, s := range l.state.groups {
+		if l.shares[id] == nil && l.classics[id] == nil && l.consumers[id] == nil && l.streams[id] == nil &&
+			l.deleting[id] == 0 {
+			others[id] = s
 		}
+	}
+	for id, s := range sorted(others) {
 		protocolType := ""
 		if s.membership != nil {
 			protocolType = s.membership.ProtocolType

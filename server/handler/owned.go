@@ -23,6 +23,7 @@ func (b *Broker) addOwned(ctx context.Context, r *Request, tags *kmsg.Tags, resp
 		return
 	}
 	query.OnlyBindings = protocol.HasTag(tags, tagged.OnlyBindings)
+	query.Exchange = askedExchange(b.Metadata.Image(), tags)
 	things := b.Owners.Rule().Things(query, b.asOwner(r), r.Rights)
 	resp.UnknownTags.Set(tagged.Owned, wire.Append(nil, &things))
 }

@@ -13,6 +13,7 @@ import (
 	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol"
+	"balsa/server/cluster"
 )
 
 // alterRouting answers an IncrementalAlterConfigs request that has routing.Operations.
@@ -79,7 +80,12 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 	asked := protocol.BytesTag(tags, tagged.Topology)
 	withPolicies := len(asked) > 0
 	topics := distinct.Of(strings.Fields(string(asked[min(len(asked), 1):])))
-	for e := range b.Metadata.Image().Routing.About(topics...) {
+	image := b.Metadata.Image()
+	about := image.Routing.About(topics...)
+	if exchange := askedExchange(image, tags); exchange != nil {
+		about = image.Routing.AboutExchange(*exchange)
+	}
+	for e := range about {
 		if !routing.Visible(e, r.Rights) {
 			continue
 		}
@@ -94,6 +100,15 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 		entries = append(entries, e)
 	}
 	resp.UnknownTags.Set(tagged.Topology, wire.Append(nil, &entries))
+}
+
+// askedExchange returns the name in tagged.Exchange, or nil.
+func askedExchange(image *cluster.Image, tags *kmsg.Tags) *routing.Name {
+	var asked routing.AskedExchange
+	if wire.Decode(protocol.BytesTag(tags, tagged.Exchange), &asked) != nil {
+		return nil
+	}
+	return new(image.Routing.Name(asked.VHost, asked.Name))
 }
 
 // addTraffic adds the counts of the exchanges that the caller may see, if the request asks for them.

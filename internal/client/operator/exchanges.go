@@ -9,11 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/internal/amqp"
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
+	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol/queue"
 )
@@ -43,6 +46,32 @@ func (c *Cluster) Topology(ctx context.Context, queues *queue.Queues) (t Topolog
 		}
 	}
 	return t, err
+}
+
+// TopologyAround is Topology with at least the entries that describe one exchange.
+func (c *Cluster) TopologyAround(ctx context.Context, queues *queue.Queues, n routing.Name) (Topology, error) {
+	narrowed := *c
+	narrowed.Client = aboutExchange{c.Client, routing.AskedExchange{VHost: n.VHost, Name: n.Name}}
+	t, err := narrowed.Topology(ctx, queues)
+	if err == nil && t.Topology == (routing.Topology{}) && routing.NeedsHash(n.VHost) {
+		return c.Topology(ctx, queues) // only an entry tells the prefix of such a host
+	}
+	return t, err
+}
+
+// aboutExchange adds tagged.Exchange to each DescribeCluster request. An earlier release ignores it.
+type aboutExchange struct {
+	kmsg.Requestor
+
+	exchange routing.AskedExchange
+}
+
+// Request implements kmsg.Requestor.
+func (a aboutExchange) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if describe, ok := req.(*kmsg.DescribeClusterRequest); ok {
+		describe.UnknownTags.Set(tagged.Exchange, wire.Append(nil, &a.exchange))
+	}
+	return a.Requestor.Request(ctx, req)
 }
 
 // WithTraffic adds the counts of the exchanges. They stay unknown unless every node tells them.
@@ -177,8 +206,11 @@ func (t Topology) DescribeExchange(n routing.Name) *Exchange {
 
 // BindingsToExchange returns the bindings from other exchanges to an exchange.
 func (t Topology) BindingsToExchange(n routing.Name) []Binding {
-	elsewhere := func(b *routing.Binding) bool { return !b.ToExchange || b.Target() != n || b.Source == n }
-	return t.describeBindings(slices.DeleteFunc(slices.Collect(t.Bindings()), elsewhere))
+	if !n.Hashed {
+		n = t.Name(n.VHost, n.Name)
+	}
+	loop := func(b *routing.Binding) bool { return b.Source == n }
+	return t.describeBindings(slices.DeleteFunc(slices.Collect(t.Topology.BindingsToExchange(n)), loop))
 }
 
 func flags(all map[string]bool) []string {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/tagged"
 )
 
 // GroupType is the protocol by which the members of a group get their partitions.
@@ -63,7 +64,26 @@ func (e *ForeignGroupError) Error() string {
 // Groups lists the groups, sorted by name. With an error it returns the groups of the brokers that
 // have answered.
 func (c *Cluster) Groups(ctx context.Context) ([]Group, error) {
-	resp, err := kafkaerr.ListGroups(ctx, c.Client, kmsg.NewPtrListGroupsRequest())
+	return c.listGroups(ctx, kmsg.NewPtrListGroupsRequest())
+}
+
+// GroupsAround lists at least the groups that read a topic, in no order. It leaves out the share groups of
+// other topics, because each queue has one. The brokers must be balsa's.
+func (c *Cluster) GroupsAround(ctx context.Context, topic string) ([]Group, error) {
+	sharing, others := kmsg.NewPtrListGroupsRequest(), kmsg.NewPtrListGroupsRequest()
+	sharing.TypesFilter = []string{string(ShareGroup)}
+	sharing.UnknownTags.Set(tagged.Readers, []byte(topic))
+	others.TypesFilter = []string{string(ClassicGroup), string(ConsumerGroup), string(StreamsGroup)}
+	groups, err := c.listGroups(ctx, sharing)
+	if err != nil {
+		return nil, err
+	}
+	more, err := c.listGroups(ctx, others)
+	return append(groups, more...), err
+}
+
+func (c *Cluster) listGroups(ctx context.Context, req *kmsg.ListGroupsRequest) ([]Group, error) {
+	resp, err := kafkaerr.ListGroups(ctx, c.Client, req)
 	if resp == nil {
 		return nil, fmt.Errorf("list the groups: %w", err)
 	}

@@ -16,6 +16,8 @@ type Query struct {
 	Dormant bool   // only those without effect
 	// OnlyBindings narrows the search to the bindings to Topic. It travels as tagged.OnlyBindings.
 	OnlyBindings bool
+	// Exchange narrows the search to the bindings of an exchange. It travels as tagged.Exchange.
+	Exchange *routing.Name
 }
 
 // Fields implements wire.Message.

@@ -162,6 +162,16 @@ func DescribeQueues(ctx context.Context, send Send, topics ...string) (t Topolog
 	return t, nil
 }
 
+// AskedExchange is the value of tagged.Exchange. The broker resolves the name.
+type AskedExchange struct{ VHost, Name string }
+
+// Fields implements wire.Message.
+func (e *AskedExchange) Fields(f *wire.Fields) {
+	f.Version(1)
+	f.Str(&e.VHost)
+	f.Str(&e.Name)
+}
+
 // describeCluster asks DescribeCluster for a tagged field, and reads the field of the answer.
 func describeCluster(ctx context.Context, send Send, tag uint32, question []byte, into wire.Message) error {
 	req := kmsg.NewPtrDescribeClusterRequest()

@@ -167,6 +167,31 @@ func (t Topology) About(topics ...string) iter.Seq[Entry] {
 	return slices.Values(found)
 }
 
+// AboutExchange yields the declaration of an exchange with its policy, the bindings from it and to it, and
+// the declarations of the bound queues. It may repeat an entry.
+func (t Topology) AboutExchange(n Name) iter.Seq[Entry] {
+	var found []Entry
+	if e := at[*Exchange](t, n.key(exchangeKind)); e != nil {
+		found = append(found, e)
+		for _, p := range t.policiesOf(e) {
+			found = append(found, p)
+		}
+	}
+	var last *Queue
+	for b := range t.BindingsFrom(n) {
+		found = append(found, b)
+		if q := t.Queue(b.Target().Topic()); q != nil && q != last && !b.ToExchange {
+			found, last = append(found, q), q
+		}
+	}
+	return slices.Values(slices.AppendSeq(found, below[Entry](t, n.key(toExchangeKind))))
+}
+
+// BindingsToExchange yields the bindings whose destination is an exchange.
+func (t Topology) BindingsToExchange(n Name) iter.Seq[*Binding] {
+	return below[*Binding](t, n.key(toExchangeKind))
+}
+
 // Exchanges yields the declared exchanges, without those that every virtual host has.
 func (t Topology) Exchanges() iter.Seq[*Exchange] {
 	return func(yield func(*Exchange) bool) {

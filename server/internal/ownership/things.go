@@ -3,6 +3,7 @@ package ownership
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -20,13 +21,9 @@ import (
 func (r *Rule) Things(q owned.Query, by owner.Owner, rights routing.Rights) (found owned.Things) {
 	things := r.things
 	if q.OnlyBindings {
-		things = func(yield func(owned.Thing) bool) {
-			for b := range r.image.Routing.BindingsTo(q.Topic) {
-				if t, ok := r.linkOf(b); ok && !yield(t) {
-					return
-				}
-			}
-		}
+		things = r.bindingsAmong(r.image.Routing.About(q.Topic))
+	} else if q.Exchange != nil {
+		things = r.bindingsAmong(r.image.Routing.AboutExchange(*q.Exchange))
 	}
 	for t := range things {
 		if q.Matches(&t) && (rights.MayCluster(kmsg.ACLOperationAlter) || isVisible(&t, rights)) {
@@ -63,6 +60,20 @@ func (r *Rule) things(yield func(owned.Thing) bool) {
 		}
 		if t, ok := r.linkOf(entry); ok && !yield(t) {
 			return
+		}
+	}
+}
+
+// bindingsAmong yields the things of the bindings among some entries.
+func (r *Rule) bindingsAmong(entries iter.Seq[routing.Entry]) iter.Seq[owned.Thing] {
+	return func(yield func(owned.Thing) bool) {
+		for entry := range entries {
+			if _, isBinding := entry.(*routing.Binding); !isBinding {
+				continue
+			}
+			if t, ok := r.linkOf(entry); ok && !yield(t) {
+				return
+			}
 		}
 	}
 }

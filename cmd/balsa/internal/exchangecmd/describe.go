@@ -24,7 +24,7 @@ type description struct {
 
 // Run shows the exchange, and the bindings to it and from it.
 func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	return withSession(ctx, &c.Connection, func(ctx context.Context, s *session) error {
+	return withSessionAround(ctx, &c.Connection, new(c.name()), func(ctx context.Context, s *session) error {
 		s.Topology = s.cluster.WithTraffic(ctx, s.Topology)
 		name := c.name()
 		if routing.NeedsHash(name.VHost) { // the topology lacks the prefix of a host without entries

@@ -92,13 +92,25 @@ type session struct {
 
 // withSession connects and calls run, within --timeout.
 func withSession(ctx context.Context, c *connect.Connection, run func(context.Context, *session) error) error {
+	return withSessionAround(ctx, c, nil, run)
+}
+
+// withSessionAround is withSession with only the entries that describe an exchange. nil reads all.
+func withSessionAround(
+	ctx context.Context, c *connect.Connection, exchange *routing.Name, run func(context.Context, *session) error,
+) error {
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
 	cluster, queues := c.Operator(client), queue.New(client)
-	topology, err := cluster.Topology(ctx, queues)
+	var topology operator.Topology
+	if exchange == nil {
+		topology, err = cluster.Topology(ctx, queues)
+	} else {
+		topology, err = cluster.TopologyAround(ctx, queues, *exchange)
+	}
 	if err != nil {
 		return err
 	}

@@ -127,7 +127,7 @@ func (r *request) bindings() (any, *refusal) {
 }
 
 // bindingScope returns the queues and the stored bindings that a route may ask for. Monitors ask for the
-// bindings of each queue, so that must not visit the other queues.
+// bindings of each queue or exchange, so that must not visit the others.
 func (r *request) bindingScope() (queues []routing.Name, stored iter.Seq[*routing.Binding]) {
 	if _, named := r.path["queue"]; named {
 		topic := r.name("queue").Topic()
@@ -136,10 +136,13 @@ func (r *request) bindingScope() (queues []routing.Name, stored iter.Seq[*routin
 		}
 		return queues, r.state.BindingsTo(topic)
 	}
-	for _, q := range r.visibleQueues() {
-		queues = append(queues, q.Name)
+	if _, named := r.path["exchange"]; named {
+		return nil, r.state.BindingsToExchange(r.exchangeName("exchange"))
 	}
-	return queues, r.state.Bindings()
+	if _, named := r.path["source"]; named && r.exchangeName("source").Name != "" {
+		return nil, r.state.BindingsFrom(r.exchangeName("source"))
+	}
+	return r.visibleNames(), r.state.Bindings()
 }
 
 func (r *request) asksFor(b *routing.Binding) bool {
