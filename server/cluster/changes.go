@@ -67,8 +67,8 @@ func ChangedTopics(before, after *Image) []TopicChange {
 // ChangedNames returns the names under which something may differ between two images: a topic, the
 // configs or owners of a group, or the declaration, the bindings or the consumers of a queue.
 //
-// If after was made from before by a few entries, known is true. Then names has only what these entries
-// have touched, including things that came and went. Otherwise it has all names of both images.
+// If after was made from before by a few entries, known is true. Then the result has only the names in
+// these entries, even of things that came and went. Otherwise it has all names of both images.
 func ChangedNames(before, after *Image) (names []string, known bool) {
 	seen := distinct.Set[string]{}
 	add := func(name string) {

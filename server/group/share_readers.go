@@ -32,7 +32,7 @@ func (s *State) indexReader(group string, topics assignment) {
 
 // askedReaders returns the share groups that read the topics of a request's tagged.Readers. ok is
 // false if the request asks for all groups, or if this node may not know the topics yet. The client then
-// describes all groups, and waits for those that read an unknown topic.
+// describes all groups, and waits if one of them reads an unknown topic.
 func (l *Leader) askedReaders(req *kmsg.ListGroupsRequest) (groups map[string]*shareGroup, ok bool) {
 	if !kafka.HasTag(&req.UnknownTags, tagged.Readers) || l.metadataLags() {
 		return nil, false

@@ -34,7 +34,7 @@ const (
 type expiry struct {
 	mu     sync.Mutex           // guards the fields below
 	image  *cluster.Image       // nil: this node is not the controller
-	queues map[string]*expiring // by topic; those of image that can expire
+	queues map[string]*expiring // by topic; the image's queues that can expire
 	ran    time.Time            // when a round last ran
 }
 
