@@ -132,7 +132,7 @@ func (m *Manager) Leaders() []replica.Leader {
 	return led
 }
 
-// Led is Leaders for those that follow the changes.
+// Led returns the replicas of Leaders as a source whose changes a replica.Watch can follow.
 func (m *Manager) Led() replica.Source {
 	return replica.Source{
 		Feed: &m.feed, All: m.Leaders,

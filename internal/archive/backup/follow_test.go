@@ -118,8 +118,13 @@ func TestTheConfirmerAgreesWithConfirm(t *testing.T) {
 	leader := Report{Lists: 2, Groups: []GroupProof{{id, 2}}}
 	var c Confirmer
 	for _, rounds := range [][2][]int64{
-		{{1}, {1}}, {{1, 2}, {1}}, {{1, 2}, {1, 2}}, {{1, 2, 3}, {1, 2}},
-		{{2, 3, 4, 5}, {2}}, {{5, 6}, nil}, {{6, 7}, {7}},
+		{{1}, {1}},
+		{{1, 2}, {1}},
+		{{1, 2}, {1, 2}},
+		{{1, 2, 3}, {1, 2}},
+		{{2, 3, 4, 5}, {2}},
+		{{5, 6}, nil},
+		{{6, 7}, {7}},
 	} {
 		a, b := controller, leader
 		if a.Rounds, b.Rounds = rounds[0], rounds[1]; b.Rounds == nil {
