@@ -195,7 +195,13 @@ func (f *fixture) restore(at int64) ([]archivetest.Record, *Plan) {
 	plan, err := r.Plan(ctx, point, func(*cluster.Topic) bool { return true })
 	f.Must(err)
 	sink := &memoryLog{t: f.T}
-	f.Must(plan.Replay(ctx, func(*Group) Target { return Target{Sink: sink, Snapshot: true, Segments: true} }, new(atomic.Int64)))
+	target := func(g *Group) Target {
+		if g.ID.Topic != archivetest.Topic() { // groups are replayed at once, so they cannot share a sink
+			return Target{Snapshot: true, Segments: true}
+		}
+		return Target{Sink: sink, Snapshot: true, Segments: true}
+	}
+	f.Must(plan.Replay(ctx, target, new(atomic.Int64)))
 	return sink.records(), plan
 }
 

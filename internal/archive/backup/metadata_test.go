@@ -146,7 +146,8 @@ func TestExclusiveQueuesCauseNoUpload(t *testing.T) {
 			f.audit()
 			f.round()
 			for i := range 10 {
-				deletion := f.declare(fmt.Sprint("guest-", i), routing.Holder{Process: routing.Process{Node: 1}, Number: 1})
+				connection := routing.Holder{Process: routing.Process{Node: 1}, Number: 1}
+				deletion := f.declare(fmt.Sprint("guest-", i), connection)
 				f.round()
 				f.amqp(deletion)
 			}
