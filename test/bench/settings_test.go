@@ -18,11 +18,11 @@ func TestRows(t *testing.T) {
 	}
 	first := []string{
 		"100 B over 12 partitions", "ProducerPerformance, 100 B over 12 partitions", "ProducerPerformance, 5,000/s over 12 partitions",
-		"1,000/s over 12 partitions", "5,000/s over 12 partitions", "5,000/s over 1,000 partitions",
+		"everyday", "1,000/s over 12 partitions", "5,000/s over 12 partitions", "5,000/s over 1,000 partitions",
 		"tail beside deletion",
 	}
 	later := []string{
-		"100 B over 12 partitions", "5,000/s over 12 partitions",
+		"100 B over 12 partitions", "everyday", "5,000/s over 12 partitions",
 		"5,000/s over 1,000 partitions",
 		"tail beside deletion",
 	}

@@ -47,8 +47,7 @@ func Produce(ctx context.Context, clients []*kgo.Client, load Load, m *Meter) er
 func generate(ctx context.Context, clients []*kgo.Client, load Load, m *Meter, prepare func(r *kgo.Record, due time.Time)) error {
 	ctx, stopWriting := context.WithCancel(ctx)
 	defer stopWriting()
-	giveUp := func() {
-		stopWriting()
+	giveUp := func() { // the records that are still due then count as open
 		for _, client := range clients {
 			client.Close() // the only way to fail a record that a broker may have stored
 		}
@@ -64,7 +63,10 @@ func generate(ctx context.Context, clients []*kgo.Client, load Load, m *Meter, p
 		}
 	})()
 	if load.Silence > 0 {
-		go watchSilence(running, clients, m, load.Silence, giveUp)
+		go watchSilence(running, clients, m, load.Silence, func() {
+			stopWriting() // the load may have no other end
+			giveUp()
+		})
 	}
 	var writers sync.WaitGroup
 	errs := make([]error, len(clients))
