@@ -3,6 +3,8 @@ package partition
 import (
 	"testing"
 
+	"balsa/internal/rules/routing"
+	"balsa/server/cluster"
 	"balsa/server/delivery"
 )
 
@@ -20,4 +22,19 @@ func TestResumeWakesAWaitingFetch(t *testing.T) {
 		t.Error("the fetch still waits")
 	}
 	f.want("after the pause", f.receive("m", 9), "a/1")
+}
+
+// A change of one queue's consumers looks at that queue alone.
+func TestNewConsumerLooksAtOneQueue(t *testing.T) {
+	for _, queues := range []int{10, 300} {
+		m, before := newFullManager(t, queues, 1)
+		after := before.Apply(before.Version+1, []cluster.Record{
+			cluster.ConfigChanged{Scope: cluster.ScopeGroup, Group: "t7", Key: "k", Value: new("v")},
+		})
+		consumer := &routing.Consumer{Queue: routing.Name{VHost: "/", Name: "t7"}}
+		after.Routing = after.Routing.Apply(routing.Change{Entry: consumer})
+		if looked := m.wakeResumed(before, after); looked != 1 {
+			t.Errorf("among %d queues: looked at %d", queues, looked)
+		}
+	}
 }

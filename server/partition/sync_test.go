@@ -69,22 +69,30 @@ func TestSyncLooksAtWhatChanged(t *testing.T) {
 	}
 }
 
-// BenchmarkSync changes the config of one topic among 9,000 partitions, all of them on this node.
-func BenchmarkSync(b *testing.B) {
-	m, image, value := newIdleManager(b), manyTopics(900, 10), "1000"
+// newFullManager returns a manager with the replicas of manyTopics, which have no Raft groups.
+func newFullManager(tb testing.TB, topics, partitions int) (*Manager, *cluster.Image) {
+	tb.Helper()
+	m, image := newIdleManager(tb), manyTopics(topics, partitions)
 	for _, t := range image.Topics {
 		for n := range t.Partitions {
 			t.Partitions[n].Replicas = []raft.NodeID{m.Node}
 			r := &localReplica{id: raft.GroupID{Topic: t.ID, Partition: int32(n)}}
 			var err error
 			if r.plog, _, err = log.Open(path.Join(m.logsDir, r.id.String()), log.Options{FS: m.FS}); err != nil {
-				b.Fatal(err)
+				tb.Fatal(err)
 			}
 			r.partition = m.newPartition(r, t, cluster.TopicConfig{})
 			m.replicas[r.id] = r
 		}
 	}
 	m.image.Store(image)
+	return m, image
+}
+
+// BenchmarkSync changes the config of one topic among 9,000 partitions, all of them on this node.
+func BenchmarkSync(b *testing.B) {
+	m, image := newFullManager(b, 900, 10)
+	value := "1000"
 	change := []cluster.Record{
 		cluster.ConfigChanged{Scope: cluster.ScopeTopic, Topic: cluster.TopicID{1, 0, 7}, Key: "retention.ms", Value: &value},
 	}
