@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -176,4 +177,23 @@ func FuzzRead(f *testing.F) {
 			t.Fatal(err)
 		}
 	})
+}
+
+// A scrub reuses the memory of its pages, so it leaves much less garbage than it reads.
+func TestReadReusesItsPages(t *testing.T) {
+	for _, keys := range []int{5000, 20_000} {
+		o := newOwner(t)
+		for i := range keys {
+			o.content[fmt.Sprint("many", i)] = fmt.Sprintf("%040d", i)
+		}
+		must(t, o.Replace(false))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		info, err := Read(o.Path, nil)
+		runtime.ReadMemStats(&after)
+		must(t, err)
+		if garbage := int64(after.TotalAlloc - before.TotalAlloc); garbage > info.Bytes/3 {
+			t.Errorf("%d bytes of garbage for a file of %d", garbage, info.Bytes)
+		}
+	}
 }

@@ -43,7 +43,8 @@ const (
 	bucketFlag   = 0x01
 )
 
-// Visit gets the keys of each bucket in order. It must not change the bytes. Its error ends the read.
+// Visit gets the keys of each bucket in order. It must neither change the bytes nor keep them. Its error ends
+// the read.
 type Visit func(bucket string, key, value []byte) error
 
 // Info describes a file whose content is complete.
@@ -77,6 +78,22 @@ type reader struct {
 	keys  [][]byte // sorted; if not nil, only the pages on the way to these keys, and their neighbours, are read
 	visit Visit    // may be nil
 	used  map[uint64]bool
+	spare []*buffers // a pass needs only as many as the tree is deep
+}
+
+// buffers has the memory for one page.
+type buffers struct {
+	page     []byte
+	elements []element
+}
+
+func (r *reader) borrow() *buffers {
+	if len(r.spare) == 0 {
+		return &buffers{}
+	}
+	last := r.spare[len(r.spare)-1]
+	r.spare = r.spare[:len(r.spare)-1]
+	return last
 }
 
 func read(f *os.File, keys [][]byte, visit Visit) (Info, error) {
@@ -101,11 +118,12 @@ func read(f *os.File, keys [][]byte, visit Visit) (Info, error) {
 	return r.Info, err
 }
 
-func (r *reader) bytesAt(offset, n uint64) ([]byte, error) {
+// bytesAt uses the memory of b, which may be nil.
+func (r *reader) bytesAt(b []byte, offset, n uint64) ([]byte, error) {
 	if offset+n > r.size {
 		return nil, Damagef("it ends at byte %d, but needs %d", r.size, offset+n)
 	}
-	b := make([]byte, n)
+	b = slices.Grow(b[:0], int(n))[:n]
 	if _, err := io.ReadFull(io.NewSectionReader(r.file, int64(offset), int64(n)), b); err != nil {
 		return nil, Damagef("byte %d cannot be read: %s", offset, err.Error())
 	}
@@ -129,7 +147,7 @@ func parseMeta(b []byte) (m meta, valid bool) {
 
 // readMeta finds the last transaction. bbolt ignores an invalid page, and so may forget a vote.
 func (r *reader) readMeta() error {
-	first, err := r.bytesAt(headerLen, metaLen)
+	first, err := r.bytesAt(nil, headerLen, metaLen)
 	if err != nil {
 		return err
 	}
@@ -137,7 +155,7 @@ func (r *reader) readMeta() error {
 	if !valid0 {
 		m0.pageSize = uint64(os.Getpagesize())
 	}
-	second, err := r.bytesAt(m0.pageSize+headerLen, metaLen)
+	second, err := r.bytesAt(nil, m0.pageSize+headerLen, metaLen)
 	if err != nil {
 		return err
 	}
@@ -170,12 +188,13 @@ func precedes(invalid []byte, valid meta) bool {
 	return u64(invalid[48:])+1 == valid.transaction && !isLater
 }
 
-// page returns a page with its overflow. No page may be used twice, so the tree has no cycle.
-func (r *reader) page(id uint64) ([]byte, error) {
+// page returns a page with its overflow. No page may be used twice, so the tree has no cycle. It uses
+// the memory of b, which may be nil.
+func (r *reader) page(b []byte, id uint64) ([]byte, error) {
 	if id < 2 || id >= r.pages {
 		return nil, Damagef("it refers to page %d of %d", id, r.pages)
 	}
-	b, err := r.bytesAt(id*r.pageSize, r.pageSize)
+	b, err := r.bytesAt(b, id*r.pageSize, r.pageSize)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +211,7 @@ func (r *reader) page(id uint64) ([]byte, error) {
 	if last == id {
 		return b, nil
 	}
-	return r.bytesAt(id*r.pageSize, (last-id+1)*r.pageSize)
+	return r.bytesAt(b, id*r.pageSize, (last-id+1)*r.pageSize)
 }
 
 // element is a key of a page, with a value or a child page.
@@ -202,8 +221,8 @@ type element struct {
 }
 
 // parseElements returns the elements of a branch or a leaf, and where they end. bbolt writes them without
-// gaps, which shows most wrong counts and sizes.
-func parseElements(page []byte) (elements []element, end uint64, ok bool) {
+// gaps, which shows most wrong counts and sizes. It uses the memory of spare, which may be nil.
+func parseElements(spare []element, page []byte) (elements []element, end uint64, ok bool) {
 	if len(page) < headerLen {
 		return nil, 0, false
 	}
@@ -212,7 +231,8 @@ func parseElements(page []byte) (elements []element, end uint64, ok bool) {
 	if end > uint64(len(page)) || flags != leafPage && (flags != branchPage || count == 0) {
 		return nil, 0, false
 	}
-	elements = make([]element, count)
+	elements = slices.Grow(spare[:0], int(count))[:count]
+	clear(elements)
 	for i := range elements {
 		at, e := uint64(headerLen+i*elementLen), &elements[i]
 		b := page[at:]
@@ -238,11 +258,14 @@ func parseElements(page []byte) (elements []element, end uint64, ok bool) {
 // tree reads a page and those below it. Its keys must begin with first, and stay below limit, unless
 // these are nil. The bucket "" has the other buckets.
 func (r *reader) tree(bucket string, id uint64, first, limit []byte) error {
-	page, err := r.page(id)
+	own := r.borrow()
+	defer func() { r.spare = append(r.spare, own) }()
+	page, err := r.page(own.page, id)
 	if err != nil {
 		return err
 	}
-	elements, end, ok := parseElements(page)
+	elements, end, ok := parseElements(own.elements, page)
+	own.page, own.elements = page, elements
 	n := len(elements)
 	if !ok || end+r.pageSize < uint64(len(page)) || first != nil && (n == 0 || !bytes.Equal(elements[0].key, first)) ||
 		limit != nil && bytes.Compare(elements[n-1].key, limit) >= 0 {
@@ -306,7 +329,7 @@ func (r *reader) bucket(name string, value []byte) error {
 	if root != 0 && len(page) == 0 {
 		return r.tree(name, root, nil, nil)
 	}
-	elements, end, ok := parseElements(page)
+	elements, end, ok := parseElements(nil, page)
 	if !ok || root != 0 || end != uint64(len(page)) || u64(page) != 0 || u16(page[8:]) != leafPage {
 		return Damagef("bucket %.40q is malformed", name)
 	}
@@ -319,7 +342,7 @@ func (r *reader) checkFreelist() error {
 	if r.freelist == noFreelist {
 		return nil
 	}
-	page, err := r.page(r.freelist)
+	page, err := r.page(r.borrow().page, r.freelist)
 	if err != nil {
 		r.Flaw = err
 		return nil

@@ -39,10 +39,7 @@ func (m *Manager) checkFiles() {
 // CheckAllFiles stops all replicas whose files are missing or were replaced. Call it before a node serves
 // again whose LogsDir was away.
 func (m *Manager) CheckAllFiles() {
-	m.mu.RLock()
-	replicas := slices.Collect(maps.Values(m.replicas))
-	m.mu.RUnlock()
-	for _, r := range replicas {
+	for _, r := range m.allReplicas() {
 		m.hasFiles(r)
 	}
 }

@@ -232,6 +232,12 @@ func (m *Manager) Hurry(topic cluster.TopicID, partition int32) {
 	}
 }
 
+func (m *Manager) allReplicas() []*localReplica {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return slices.AppendSeq(make([]*localReplica, 0, len(m.replicas)), maps.Values(m.replicas))
+}
+
 // Groups returns the Raft groups of all local replicas.
 func (m *Manager) Groups() []*raft.Group {
 	m.mu.RLock()
@@ -274,11 +280,8 @@ func (m *Manager) Run(ctx context.Context) {
 		if retention || m.keptChanged() {
 			m.retryRemovals()
 		}
-		m.mu.RLock()
-		replicas := slices.Collect(maps.Values(m.replicas))
-		m.mu.RUnlock()
 		expiry := int64(m.Resolver.ProducerIDExpiry(m.image.Load()) / interval)
-		for _, r := range replicas {
+		for _, r := range m.allReplicas() {
 			if retention {
 				m.suspects.add(r.id)
 			}

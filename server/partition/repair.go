@@ -56,10 +56,7 @@ func (m *Manager) Damaged(id raft.GroupID) (occurrence uint64, aside bool) {
 // be missing on the disk, so the replica still has every entry that it acknowledged and remains a
 // full member.
 func (m *Manager) setFailedAside() {
-	m.mu.RLock()
-	none := !slices.ContainsFunc(slices.Collect(maps.Values(m.replicas)), (*localReplica).takenOut)
-	m.mu.RUnlock()
-	if none {
+	if !slices.ContainsFunc(m.allReplicas(), (*localReplica).takenOut) {
 		return // without waiting for a Sync
 	}
 	m.syncing.Lock()

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"balsa/internal/timers"
@@ -45,9 +43,7 @@ func (m *Manager) HasDamage() bool { return m.damage.Load() }
 // scrub looks for damage until ctx ends.
 func (m *Manager) scrub(ctx context.Context) {
 	for wait := confirmAfter; timers.Sleep(ctx, wait); {
-		m.mu.RLock()
-		replicas := slices.Collect(maps.Values(m.replicas))
-		m.mu.RUnlock()
+		replicas := m.allReplicas()
 		budget, damage := scrubBytes, false
 		wait = sweepInterval
 		for _, r := range replicas {
