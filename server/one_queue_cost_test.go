@@ -105,3 +105,30 @@ func TestOneExchangeIsDescribedAsAmongAll(t *testing.T) {
 		`[{"routing_key":"up"},{"routing_key":"z"}]`)
 	api.want("GET exchanges/%2F/amq.default/bindings/source?columns=routing_key", 200, `[{"routing_key":"q"}]`)
 }
+
+// The host _a has a hash in its prefix. A queue that is created as _a--x has none, and the same name in AMQP.
+func TestHostWithAHashIsListedAndDescribed(t *testing.T) {
+	nodes, _ := launchNodes(t, configWithManagement)
+	api := managementClient{t, http.DefaultClient, "http://" + nodes[0].frontEnds.management.Addr()}
+	client := nodes[0].Client(nodes[0].self())
+	ops, queues := &operator.Cluster{Client: client}, queue.New(client)
+	worker := amqpclient.Connect(t, amqpclient.Options{Address: nodes[0].AMQPAddr(), VHost: "_a"})
+	worker.Do(&amqp.QueueDeclare{Queue: "x", Durable: true},
+		&amqp.ExchangeBind{Bind: amqp.Bind{Source: "amq.direct", Destination: "amq.topic"}})
+	api.want("GET queues?name=^x$&use_regex=true&page=1", 200, `"filtered_count":1,`)
+	if _, err := queues.Create(t.Context(), queue.Spec{Name: "_a--x", Partitions: 1, Replicas: -1}); err != nil {
+		t.Fatal(err)
+	}
+	api.want("GET queues?name=^x$&use_regex=true&page=1", 200, `"filtered_count":2,`)
+	worker.Do(&amqp.QueueDelete{Queue: "x"})
+	api.want("GET queues?name=^x$&use_regex=true&page=1", 200, `"filtered_count":1,`)
+
+	for exchange, incoming := range map[string]int{"amq.topic": 1, "amq.fanout": 0} {
+		n := routing.Name{VHost: "_a", Name: exchange}
+		one, err := ops.TopologyAround(t.Context(), queues, n)
+		topic := routing.Name{VHost: "_a", Name: exchange, Hashed: true}.Topic()
+		if err != nil || len(one.BindingsToExchange(n)) != incoming || one.DescribeExchange(n).ACLTopic != topic {
+			t.Errorf("%s is %+v with %v, %v", exchange, one.DescribeExchange(n), one.BindingsToExchange(n), err)
+		}
+	}
+}
