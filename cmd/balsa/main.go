@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"slices"
@@ -17,6 +18,7 @@ import (
 
 	"balsa/cmd/balsa/internal/backupcmd"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/cmd/balsa/internal/doctor"
 	"balsa/cmd/balsa/internal/exchangecmd"
@@ -120,6 +122,16 @@ func run(ctx context.Context, args []string, std *cli.Streams) (code cli.ExitCod
 	if ctx, err = queuecmd.ResolveNames(ctx, command); err != nil {
 		return cli.Report(std.Err, err)
 	}
+	return execute(ctx, command, std.Err)
+}
+
+// execute runs a command, and reports its error.
+func execute(ctx context.Context, command *kong.Context, stderr io.Writer) cli.ExitCode {
+	ctx, changes := connect.WatchChanges(ctx)
 	command.BindTo(ctx, (*context.Context)(nil))
-	return cli.Report(std.Err, command.Run())
+	err := command.Run()
+	if err != nil && changes.Unanswered() {
+		fmt.Fprintln(stderr, "unknown: the cluster has not answered a change, so that change may be made or not")
+	}
+	return cli.Report(stderr, err)
 }

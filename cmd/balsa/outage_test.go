@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,5 +95,50 @@ func TestReadersEndWhenNothingAnswers(t *testing.T) {
 			})
 			k.try("", append(args, "--timeout", "1s")...).fails("not read: t-0 from offset 0")
 		})
+	}
+}
+
+func TestMemberEndsWhileItsJoinIsUnanswered(t *testing.T) {
+	t.Parallel()
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	asked := k.silence(kmsg.JoinGroup)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	out, ended := background(ctx, "consume", "t", "--group", "g", "--timeout", "1s", "--brokers", k.brokers)
+	<-asked
+	interrupt()
+	select {
+	case <-ended:
+	case <-time.After(50 * time.Second): // the client gives up a join after a minute
+		t.Fatalf("the command waits for its join: %s", out)
+	}
+}
+
+func TestUnansweredChangeIsReported(t *testing.T) {
+	t.Parallel()
+	const unknown = "that change may be made or not"
+	k := newKafka(t)
+	k.silence(kmsg.CreateTopics, kmsg.ListGroups)
+	k.try("", "topic", "create", "t", "--timeout", "1s").exits(cli.ExitUnreachable, unknown)
+	if _, stderr, code := k.balsa("", "group", "list", "--timeout", "1s"); code == cli.ExitOK ||
+		strings.Contains(stderr, unknown) || strings.Contains(stderr, "context") {
+		t.Errorf("a command that only reads: exit code %d, %s", code, stderr)
+	}
+	if _, stderr, _ := newKafka(t).balsa("", "topic", "create", "t", "--replicas", "9"); strings.Contains(stderr, unknown) {
+		t.Errorf("a refused change: %s", stderr)
+	}
+}
+
+func TestInterruptedStatusGivesNoVerdict(t *testing.T) {
+	t.Parallel()
+	k := newKafka(t)
+	asked := k.silence(kmsg.DescribeLogDirs)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	out, ended := background(ctx, "cluster", "status", "--timeout", "1h", "--brokers", k.brokers)
+	<-asked
+	interrupt()
+	if code := <-ended; code != cli.ExitInterrupted {
+		t.Errorf("exit code %d: %s", code, out)
 	}
 }

@@ -150,6 +150,9 @@ func (c *Cluster) Health(ctx context.Context, wantNodes int) (*Health, error) {
 	}
 	c.probe(ctx, h)
 	c.CheckVoters(ctx, h)
+	if errors.Is(ctx.Err(), context.Canceled) { // the nodes have had no time to answer
+		return nil, ctx.Err()
+	}
 	h.Judge(wantNodes)
 	return h, nil
 }

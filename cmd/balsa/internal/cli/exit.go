@@ -86,7 +86,8 @@ func Report(w io.Writer, err error) ExitCode {
 		fmt.Fprintln(w, safetext.Error(err))
 		return code
 	}
-	fmt.Fprintf(Verbatim(w), "balsa: error: %s\n", safetext.Error(err))
+	text := strings.ReplaceAll(safetext.Error(err), context.DeadlineExceeded.Error(), "no answer came in time")
+	fmt.Fprintf(Verbatim(w), "balsa: error: %s\n", text)
 	if hint != "" {
 		fmt.Fprintf(w, "hint: %s\n", safetext.WithoutSecrets(safetext.Line(hint)))
 	}

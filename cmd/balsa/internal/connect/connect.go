@@ -35,6 +35,10 @@ type Connection struct {
 	OnlyRecords bool `kong:"-"`
 }
 
+// The client gives up a connection if an answer is later than --timeout, within these limits. Beyond
+// mostAnswerTime, a long --timeout would only delay the retry at another broker.
+const leastAnswerTime, mostAnswerTime = time.Second, 10 * time.Second
+
 // Dial returns a client after one broker has answered. Without that check franz-go would retry for
 // long, because a library cannot know that the address was mistyped; a person at a terminal wants
 // to know now. All addresses are asked at once, so that a hung node delays no command.
@@ -130,6 +134,9 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 		// has had an answer, so the broker has died since.
 		kgo.AlwaysRetryEOF(),
 		kgo.RetryTimeout(c.Timeout),
+		// This ends the requests whose context has no deadline.
+		kgo.RequestTimeoutOverhead(min(max(c.Timeout, leastAnswerTime), mostAnswerTime)),
+		kgo.WithHooks(changeHooks(ctx)...),
 		// The default of several seconds protects brokers from many long-lived clients. In a
 		// command it would only delay the discovery of a new leader.
 		kgo.MetadataMinAge(50 * time.Millisecond),

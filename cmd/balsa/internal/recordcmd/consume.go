@@ -110,7 +110,9 @@ func (c *ConsumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 // an error.
 func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, from Position, follow bool) error {
 	progress := newReadProgress()
-	client, err := c.connect(ctx, from, follow, progress)
+	alive, abandon := context.WithCancel(context.WithoutCancel(ctx))
+	defer abandon()
+	client, err := c.connect(ctx, from, follow, progress, kgo.WithContext(alive))
 	if err != nil {
 		return err
 	}
@@ -127,6 +129,7 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 		return err
 	}
 	if failed := leave(ctx, client, c.Timeout); failed != nil {
+		abandon() // or Close waits for an unanswered join, for as long as a rebalance may take
 		return failed
 	}
 	return err
