@@ -42,6 +42,8 @@ var (
 var (
 	LargestRequest = Use{"one request (`max-request-bytes`)", 4, 4 * mib, 100 * mib}
 	ConsolePage    = Use{"the records that the console reads for a page", 8, 4 * mib, 64 * mib}
+	// InflatedBatch holds the largest AMQP message. Checks read a batch as a stream, and need no such limit.
+	InflatedBatch = Use{"one decompressed batch", 8, 20 * mib, 256 * mib}
 	// UserState caps each limit of package bounds that is counted at a node.
 	UserState = Use{"each [limit at a node](#what-one-user-can-have)", 4, 16 * mib, math.MaxInt64}
 )
@@ -51,7 +53,7 @@ func Uses() (buffers, single []Use) {
 	return []Use{
 		Requests, Compaction, PeerRequests, Journal, Deliveries, SQSRequests, AMQPMessages, Upload,
 		AppendsAhead, OpenBatches, CompactedReads, OffsetsReads, ArchiveTables,
-	}, []Use{LargestRequest, ConsolePage, UserState}
+	}, []Use{LargestRequest, ConsolePage, InflatedBatch, UserState}
 }
 
 // Of returns the bytes of the use on a node with so much memory. 0 stands for an unknown amount.

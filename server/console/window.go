@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/memory"
 	"balsa/log/batch"
 )
 
@@ -118,7 +119,7 @@ type measured struct{ bytes *int64 }
 
 // Decompress implements kgo.Decompressor.
 func (m measured) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	data, err := batch.Decompress(batch.Codec(codec), src, batch.DefaultMaxInflate)
+	data, err := batch.Decompress(batch.Codec(codec), src, memory.InflatedBatch.Bytes())
 	*m.bytes += int64(len(data))
 	return data, err
 }

@@ -47,7 +47,7 @@ func openStored(stored batch.Batch, b share.Batch) (*openBatch, error) {
 	open := &openBatch{Batch: share.Batch{First: b.First, Last: b.Last}, stored: slices.Clone(stored)}
 	open.Records = roomForRecords(new(stored.Header()))
 	var err error
-	open.inflated, err = open.stored.Inflate(batch.DefaultMaxInflate, func(r *batch.Record) {
+	open.inflated, err = open.stored.Inflate(memory.InflatedBatch.Bytes(), func(r *batch.Record) {
 		found := share.Record{Offset: r.Offset, Key: lanes.KeyHash(r.Key)}
 		found.Priority, found.Rank = priorityOf(r)
 		open.Records = append(open.Records, found)
@@ -213,7 +213,7 @@ func (a *acquisition) cut(piece *scanned, i int, acquired []share.Acquisition) [
 	}
 	inflated, err := a.inflate(piece, i, int64(n))
 	if err != nil {
-		return stored // the client reports a damaged batch
+		return stored // it is too large for this node, or damaged, which the client reports
 	}
 	if picked := inflated.Pick(ranges...); len(picked) < len(stored) {
 		return picked
@@ -229,7 +229,7 @@ func (a *acquisition) inflate(piece *scanned, i int, n int64) (*batch.Inflated, 
 		stored, b := batch.Batch(piece.batch(i)), piece.batches[i]
 		cold := !a.fetch.Revisits(b)
 		if cold && a.pieces.bytes > maxColdBytes { // its other batches would take this one's place
-			return stored.Inflate(batch.DefaultMaxInflate, func(*batch.Record) {})
+			return stored.Inflate(memory.InflatedBatch.Bytes(), func(*batch.Record) {})
 		}
 		var err error
 		if open, err = openStored(stored, b); err != nil {

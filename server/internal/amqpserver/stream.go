@@ -3,6 +3,7 @@ package amqpserver
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
+	"balsa/internal/human"
+	nodememory "balsa/internal/memory"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
@@ -223,7 +226,11 @@ func (i *inflater) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byt
 	if i.bytes >= streamInflateBytes {
 		return nil, errors.New("the fetch has enough records")
 	}
-	data, err := recordbatch.Decompress(recordbatch.Codec(codec), src, recordbatch.DefaultMaxInflate)
+	limit := nodememory.InflatedBatch.Bytes()
+	data, err := recordbatch.Decompress(recordbatch.Codec(codec), src, limit)
+	if errors.Is(err, recordbatch.ErrTooLarge) {
+		err = fmt.Errorf("%w of %s; the node needs more memory", err, human.Bytes(limit))
+	}
 	i.bytes += len(data)
 	return data, err
 }
