@@ -63,6 +63,9 @@ func main() {
 	// action, because someone who presses Ctrl-C twice wants the process gone.
 	ctx, stop := signal.NotifyContext(context.Background(), cli.Interrupts()...)
 	context.AfterFunc(ctx, stop)
+	if len(os.Args) > 1 && slices.Contains([]string{"restore", "backup", "archive"}, os.Args[1]) {
+		_ = daemon.LimitMemory() // they run in a node's container; outside one there is no limit
+	}
 	os.Exit(int(run(ctx, os.Args[1:], cli.ProcessStreams())))
 }
 

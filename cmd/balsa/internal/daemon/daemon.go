@@ -16,9 +16,7 @@ func Prepare(logger *slog.Logger) {
 	if err := raiseFileLimit(); err != nil {
 		logger.Warn("could not raise the limit of open files", "err", err)
 	}
-	// In a container the kernel kills the process at the cgroup's limit, which Go's collector does
-	// not know of.
-	if _, err := memlimit.Set(memlimit.WithRatio(0.8), memlimit.WithLogger(slog.New(slog.DiscardHandler))); err != nil {
+	if err := LimitMemory(); err != nil {
 		logger.Debug("no memory limit found", "reason", err)
 	}
 	if err := respectAddressSpace(); err != nil {
@@ -28,6 +26,13 @@ func Prepare(logger *slog.Logger) {
 		logger.Debug("the slack of timers stays as it is", "reason", err)
 	}
 	logger.Debug("memory limit", "bytes", debug.SetMemoryLimit(-1))
+}
+
+// LimitMemory gives Go's collector 80 % of the container's limit, unless GOMEMLIMIT is set. The kernel
+// kills the process at that limit, which the collector does not know of.
+func LimitMemory() error {
+	_, err := memlimit.Set(memlimit.WithRatio(0.8), memlimit.WithLogger(slog.New(slog.DiscardHandler)))
+	return err
 }
 
 // Ballast returns memory that is never used, so it takes no physical memory. Go's garbage
