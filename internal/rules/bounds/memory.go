@@ -6,7 +6,7 @@ import "balsa/internal/memory"
 var itemBytes = [end]int64{ProducerIDs: 192, DeduplicationIDs: 48, FetchPartitions: 128, SessionPartitions: 128}
 
 // fitted returns the limit of a kind on a node with so many bytes of memory. Limits of the cluster or of
-// a shard stay as they are, because each node must hold what any leader has admitted.
+// a shard stay as they are, because each node must hold the state of any leader.
 func fitted(k Kind, bytes int64) int64 {
 	switch row := &table[k]; {
 	case k == AMQPMessages:
