@@ -124,7 +124,8 @@ func TestUnansweredChangeIsReported(t *testing.T) {
 		strings.Contains(stderr, unknown) || strings.Contains(stderr, "context") {
 		t.Errorf("a command that only reads: exit code %d, %s", code, stderr)
 	}
-	if _, stderr, _ := newKafka(t).balsa("", "topic", "create", "t", "--replicas", "9"); strings.Contains(stderr, unknown) {
+	_, stderr, _ := newKafka(t).balsa("", "topic", "create", "t", "--replicas", "9")
+	if strings.Contains(stderr, unknown) {
 		t.Errorf("a refused change: %s", stderr)
 	}
 }

@@ -71,7 +71,8 @@ func (c *redriveCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	} else {
 		c.print(std, q, report)
-		if err != nil && queue.Temporary(err) || errors.Is(err, context.Canceled) {
+		_, paused := errors.AsType[*queue.PausedError](err) // a pause comes between two batches
+		if err != nil && !paused && queue.Temporary(err) || errors.Is(err, context.Canceled) {
 			fmt.Fprintln(std.Err, "no dead letter is lost: run the command again to move the rest; "+
 				"those of the last batch may then arrive twice")
 		}
