@@ -111,7 +111,7 @@ func (r *reading) run(ctx context.Context) error {
 		if err := r.round(ctx); err != nil {
 			return err
 		}
-		full := int64(r.bytes) >= memory.ConsolePage.Bytes()
+		full := r.bytes >= memory.ConsolePage.Bytes()
 		if r.until.IsZero() && full || !r.until.IsZero() && time.Now().After(r.until) {
 			return nil
 		}
