@@ -1,35 +1,31 @@
 package delivery
 
 import (
-	"runtime"
+	"errors"
 	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
 
-	"balsa/internal/memory"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/server/share"
 )
 
 func TestSmallNodeSendsAHugeBatchWhole(t *testing.T) {
-	records := slices.Repeat([]batch.Record{message("k", strings.Repeat("x", 1<<20))}, 64)
+	records := slices.Repeat([]batch.Record{message("k", strings.Repeat("x", 512<<10))}, 48)
 	huge, err := batch.BuildRecords(records, batch.BuildOptions{Codec: batch.CodecZstd})
 	if err != nil {
 		t.Fatal(err)
 	}
+	if _, err := openStored(huge, share.Batch{}); err != nil {
+		t.Errorf("a large node opens the batch: %v", err)
+	}
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(128 << 20))
+	if _, err := openStored(huge, share.Batch{}); !errors.Is(err, batch.ErrTooLarge) {
+		t.Errorf("a small node opens the batch: %v", err)
+	}
 	f := newFixture(t)
 	f.must(f.log.plog.Append([]batch.Batch{huge}, []log.Epoch{1}, log.FlushNow))
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(128 << 20))
-	before := allocated()
-	f.want("from a batch of 64 MiB", f.acquire("m", 1), "0/1")
-	if got, most := allocated()-before, uint64(4*memory.InflatedBatch.Bytes()); got > most {
-		t.Errorf("%d bytes are allocated, want at most %d", got, most)
-	}
-}
-
-func allocated() uint64 {
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.TotalAlloc
+	f.want("from the unopened batch", f.acquire("m", 1), "0/1")
 }
