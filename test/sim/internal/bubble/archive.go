@@ -48,16 +48,16 @@ type archive struct {
 
 	// Used by look only.
 	epochs map[raft.GroupID]log.Epoch // the latest that a leader had
-	// floors has an entry for each node that lacked a partition at a look. It is the first offset that
-	// any disk had then.
-	floors    map[replica]int64
+	// floors has an entry for each node that lacked a partition at a look. It has the first offset that
+	// any disk had then, for the last floorLooks looks.
+	floors    map[replica][]int64
 	recovered func() // ends the present disturbance; nil: there is none
 }
 
 func newArchive(w *World) *archive {
 	return &archive{
 		World: w, location: "s3://sim/" + w.name, bucket: bucket.New(w.plan.Archive.Latency),
-		epochs: map[raft.GroupID]log.Epoch{}, floors: map[replica]int64{}, writes: map[int32]int{},
+		epochs: map[raft.GroupID]log.Epoch{}, floors: map[replica][]int64{}, writes: map[int32]int{},
 	}
 }
 
@@ -175,6 +175,10 @@ func (a *archive) checkStored(l *led.Leader, c *catalog.Catalog, names []string)
 	return names
 }
 
+// floorLooks spans a second. An append waits that long for its replica to open, with records that the
+// leader may delete meanwhile.
+const floorLooks = 3
+
 // checkJoined checks that a new replica gets no record that had left all disks before.
 func (a *archive) checkJoined(l *led.Leader) {
 	floor, lacking := int64(math.MaxInt64), []replica{}
@@ -185,11 +189,13 @@ func (a *archive) checkJoined(l *led.Leader) {
 			continue
 		}
 		floor = min(floor, bases[0])
-		if a.floors[r] == 0 {
+		if len(a.floors[r]) == 0 || a.floors[r][0] == 0 {
+			delete(a.floors, r)
 			continue
 		}
-		if first, ok := n.firstRecord(l.ID); ok && first < a.floors[r] {
-			a.Violate(check.Recopied, "node %d has copied offset %d of %s, although the disks began at %d", n.id, first, l.Name, a.floors[r])
+		if first, ok := n.firstRecord(l.ID); ok && first < a.floors[r][0] {
+			a.Violate(check.Recopied, "node %d has copied offset %d of %s, although the disks began at %d",
+				n.id, first, l.Name, a.floors[r][0])
 		} else if !ok {
 			continue
 		}
@@ -197,7 +203,8 @@ func (a *archive) checkJoined(l *led.Leader) {
 		delete(a.floors, r)
 	}
 	for _, r := range lacking {
-		a.floors[r] = min(floor, int64(l.View().Catalog.LocalStart))
+		floors := append(a.floors[r], min(floor, int64(l.View().Catalog.LocalStart)))
+		a.floors[r] = floors[max(0, len(floors)-floorLooks):]
 	}
 }
 
