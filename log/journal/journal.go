@@ -44,7 +44,7 @@ const (
 	defaultFileBytes = 4 << 20
 	defaultFiles     = 8
 	defaultLeastLogs = 4
-	defaultLogBytes  = 1 << 20
+	defaultLogBytes  = 512 << 10
 
 	// recently is the time in which logs count as active together.
 	recently = 100 * time.Millisecond
@@ -72,7 +72,7 @@ type Config struct {
 	Growth *Growth
 	// LogBytes is how many bytes the journal takes for each log that it covers, until the logs
 	// fsync their own files. So more logs cause no more fsyncs, as long as these bytes fit into
-	// half of the files. Zero means 1 MiB.
+	// half of the files. Zero means 512 KiB.
 	LogBytes int64
 	// LeastLogs is how many logs must have asked for an fsync within the last moment. Fewer are
 	// faster if each fsyncs its own file. Zero means 4.
