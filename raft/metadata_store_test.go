@@ -222,10 +222,10 @@ func filledTerms(t *testing.T) (*stableDB, string) {
 
 func termsOf(d *stableDB) string {
 	var b strings.Builder
-	d.content.Load().tree.Root().Walk(func(k []byte, v any) bool {
-		b.Write(k)
-		b.Write(v.([]byte))
-		return false
+	d.content.Load().tree.Ascend(func(item stableItem) bool {
+		b.Write(item.key)
+		b.Write(item.value)
+		return true
 	})
 	return b.String()
 }

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	iradix "github.com/hashicorp/go-immutable-radix"
+	"github.com/google/btree"
 	"go.etcd.io/bbolt"
 
 	"balsa/internal/boltfile"
@@ -24,8 +24,17 @@ const (
 
 // stableContent is the content of the term store. It is immutable.
 type stableContent struct {
-	tree *iradix.Tree // see treeKey
-	sum  uint64       // of keySum over all keys, so a write need not read the others
+	tree *btree.BTreeG[stableItem]
+	sum  uint64 // of keySum over all keys, so a write need not read the others
+}
+
+// stableItem is a key from treeKey, with its value.
+type stableItem struct{ key, value []byte }
+
+func newStableContent() *stableContent {
+	const degree = 16
+	less := func(a, b stableItem) bool { return bytes.Compare(a.key, b.key) < 0 }
+	return &stableContent{tree: btree.NewG(degree, less)}
 }
 
 func treeKey(bucket string, key []byte) []byte {
@@ -41,44 +50,46 @@ func keySum(treeKey, value []byte) uint64 {
 }
 
 func (c *stableContent) get(bucket string, key []byte) ([]byte, bool) {
-	value, ok := c.tree.Get(treeKey(bucket, key))
-	if !ok {
-		return nil, false
-	}
-	return value.([]byte), true
+	item, ok := c.tree.Get(stableItem{key: treeKey(bucket, key)})
+	return item.value, ok
 }
 
 // each calls f in order for the keys of a bucket that begin with prefix.
 func (c *stableContent) each(bucket string, prefix []byte, f func(key, value []byte)) {
-	c.tree.Root().WalkPrefix(treeKey(bucket, prefix), func(k []byte, v any) bool {
-		f(k[len(bucket)+1:], v.([]byte))
-		return false
+	first := treeKey(bucket, prefix)
+	c.tree.AscendGreaterOrEqual(stableItem{key: first}, func(item stableItem) bool {
+		matches := bytes.HasPrefix(item.key, first)
+		if matches {
+			f(item.key[len(bucket)+1:], item.value)
+		}
+		return matches
 	})
 }
 
 // stableTx collects the changes of one transaction.
 type stableTx struct {
-	tree    *iradix.Txn
+	tree    *btree.BTreeG[stableItem]
 	sum     uint64
 	changed [][]byte // keys of tree
 }
 
-func (c *stableContent) begin() *stableTx { return &stableTx{tree: c.tree.Txn(), sum: c.sum} }
+// begin may run beside readers, but not beside another begin.
+func (c *stableContent) begin() *stableTx { return &stableTx{tree: c.tree.Clone(), sum: c.sum} }
 
-func (tx *stableTx) result() *stableContent { return &stableContent{tx.tree.CommitOnly(), tx.sum} }
+func (tx *stableTx) result() *stableContent { return &stableContent{tx.tree.Clone(), tx.sum} }
 
 func (tx *stableTx) put(bucket string, key, value []byte) {
 	k := treeKey(bucket, key)
-	if before, ok := tx.tree.Insert(k, bytes.Clone(value)); ok {
-		tx.sum -= keySum(k, before.([]byte))
+	if before, ok := tx.tree.ReplaceOrInsert(stableItem{k, bytes.Clone(value)}); ok {
+		tx.sum -= keySum(k, before.value)
 	}
 	tx.sum, tx.changed = tx.sum+keySum(k, value), append(tx.changed, k)
 }
 
 func (tx *stableTx) delete(bucket string, key []byte) {
 	k := treeKey(bucket, key)
-	if before, ok := tx.tree.Delete(k); ok {
-		tx.sum, tx.changed = tx.sum-keySum(k, before.([]byte)), append(tx.changed, k)
+	if before, ok := tx.tree.Delete(stableItem{key: k}); ok {
+		tx.sum, tx.changed = tx.sum-keySum(k, before.value), append(tx.changed, k)
 	}
 }
 
@@ -103,8 +114,8 @@ func (c *stableContent) store(tx *bbolt.Tx, treeKeys [][]byte) error {
 		if err != nil {
 			return err
 		}
-		if value, ok := c.tree.Get(k); ok {
-			err = b.Put(key, value.([]byte))
+		if item, ok := c.tree.Get(stableItem{key: k}); ok {
+			err = b.Put(key, item.value)
 		} else {
 			err = b.Delete(key)
 		}

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	iradix "github.com/hashicorp/go-immutable-radix"
 	"go.etcd.io/bbolt"
 
 	"balsa/internal/boltfile"
@@ -45,7 +44,7 @@ func loadStableDB(path string, used bool, logger *slog.Logger) (*stableDB, error
 	d.update = func(f func(*bbolt.Tx) error) error { return commitBolt(d.file.DB, f) }
 
 	var check stableCheck
-	tx, sealed := (&stableContent{tree: iradix.New()}).begin(), false
+	tx, sealed := newStableContent().begin(), false
 	info, err := boltfile.Read(path, func(bucket string, key, value []byte) error {
 		if bucket != checksumBucket {
 			tx.put(bucket, key, value)
@@ -120,9 +119,9 @@ func (d *stableDB) write(changes []func(*stableTx)) error {
 func (d *stableDB) fill(db *bbolt.DB) error {
 	content := d.content.Load()
 	var keys [][]byte
-	content.tree.Root().Walk(func(k []byte, _ any) bool {
-		keys = append(keys, k)
-		return false
+	content.tree.Ascend(func(item stableItem) bool {
+		keys = append(keys, item.key)
+		return true
 	})
 	return commitBolt(db, func(tx *bbolt.Tx) error {
 		if _, err := tx.CreateBucket([]byte(groupsBucket)); err != nil {
