@@ -169,3 +169,44 @@ func TestConsumersThatTheControllerDecidesWaitForIt(t *testing.T) {
 		}
 	})
 }
+
+// Nothing waits for the messages that a plain exclusive queue delivers with no-ack, so they are accepted together.
+func TestExclusiveQueueGathersAcks(t *testing.T) {
+	const messages = 5
+	limited := amqp.Table{}.With("x-max-length", int32(9))
+	for _, c := range []struct {
+		arguments amqp.Table
+		gathers   bool
+	}{{nil, true}, {limited, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDistantCluster(t)
+			s := d.nodes[0]
+			conn := d.connectPublisher(s)
+			name := d.declareUnnamed(conn, &amqp.QueueDeclare{Exclusive: true, Arguments: c.arguments})
+			conn.Do(&amqp.BasicConsume{Queue: name, NoAck: true})
+			time.Sleep(time.Second)
+			inFlight := func() int64 {
+				synctest.Wait()
+				id := s.Image().TopicsByName[routing.Name{VHost: "/", Name: name}.Topic()].ID
+				for _, p := range s.manager.Partitions() {
+					if p.ID.Topic == id {
+						return p.Delivery().Depths()[0].InFlight
+					}
+				}
+				return -1
+			}
+			most := int64(0)
+			for range messages {
+				d.must(conn.Publish(amqpclient.Message{Key: name, Body: "m"}))
+				d.wantDelivery(conn, "m")
+				most = max(most, inFlight())
+			}
+			if most > 1 != c.gathers {
+				t.Errorf("with %v, up to %d messages are in flight", c.arguments, most)
+			}
+			if time.Sleep(time.Second); inFlight() != 0 {
+				t.Errorf("with %v, %d messages stay in flight", c.arguments, inFlight())
+			}
+		})
+	}
+}

@@ -50,7 +50,9 @@ func fitting(headers amqp.Table) (kept amqp.Table) {
 func (ch *channel) track(d *delivery, noAck bool) (tag uint64) {
 	ch.server.counts.delivered.Add(1)
 	if d.tag = ch.unacked.nextTag(); noAck {
-		ch.startSettlements(settlement{d, queue.Accept})
+		if !d.reader.gathersAcks(d.from) || !d.from.AcceptLater(d) {
+			ch.startSettlements(settlement{d, queue.Accept})
+		}
 		return d.tag
 	}
 	if o := &ch.conn.output; o.delivered.IsZero() && d.from != nil {

@@ -169,11 +169,18 @@ func (ch *channel) publishInOrder(to *cluster.Topic, publish func()) {
 // isUnique says whether a queue drops a message while an earlier one with its id is not done.
 func isUnique(t *cluster.Topic) bool { return t.Configs[queue.ConfigUntil] == "done" }
 
-// commitSettlements sends the settlements of a queue now, as steps that last until their commit.
+// commitSettlements sends the settlements of a queue now, as steps that last until their commit. An
+// exclusive queue never gets a new leader, so it need only apply them.
 func (ch *channel) commitSettlements(of *cluster.Topic) {
+	_, exclusive := ch.conn.exclusive[of.Name]
+	if exclusive && ch.order.waiting == 0 {
+		return
+	}
 	for from := range ch.order.sessions {
-		if from.Topic.ID == of.ID {
-			ch.resume(from, ch.confirms.published)
+		if from.Topic.ID != of.ID {
+			continue
+		}
+		if ch.resume(from, ch.confirms.published); !exclusive {
 			from.Recall()
 		}
 	}

@@ -2,6 +2,7 @@ package amqpserver
 
 import (
 	"cmp"
+	"maps"
 	"context"
 	"errors"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
 	"balsa/server/cluster"
@@ -40,15 +42,36 @@ type deliveryRules struct {
 	version uint64
 	quorum  bool
 	timeout time.Duration // for an acknowledgement; 0: none
+	plain   bool          // see isPlainExclusive
 }
 
 func (r *reader) currentRules() deliveryRules {
 	s := r.channel.server
 	if image := s.Machine.Image(); r.rules.version != image.Version {
 		q := image.Routing.Queue(r.queue.Topic())
-		r.rules = deliveryRules{image.Version, q.Quorum(), cmp.Or(r.timeout, q.ConsumerTimeout())}
+		r.rules = deliveryRules{
+			image.Version, q.Quorum(), cmp.Or(r.timeout, q.ConsumerTimeout()), s.isPlainExclusive(image, q),
+		}
 	}
 	return r.rules
+}
+
+// isPlainExclusive says whether a queue is exclusive, and has no setting of its own. Then no delivery and no
+// publish depends on an acknowledgement, and the messages cannot return after a failure.
+func (s *Server) isPlainExclusive(image *cluster.Image, q *routing.Queue) bool {
+	if !q.IsExclusive() || len(q.Arguments)+len(q.Policy)+len(q.Altered) > 0 {
+		return false
+	}
+	name := q.Name.Topic()
+	topic, group := q.Configs()
+	return maps.Equal(topic, image.TopicsByName[name].Configs) && maps.Equal(group, image.GroupConfigs[name]) &&
+		s.Resolver.ShareConfig(image, name, true).MaxLocks >= queueing.QueueMaxInFlight
+}
+
+// gathersAcks says whether the messages that a session delivers with no-ack may be accepted later. That halves
+// the cost of a broadcast. from is nil for a stream.
+func (r *reader) gathersAcks(from *push.Session) bool {
+	return from != nil && from.Topic.Name == from.Group && r.currentRules().plain
 }
 
 // topicsOf returns a queue's own topic, and the topics of its subscriptions for which the client has a right.

@@ -52,12 +52,32 @@ type acks struct {
 // Accept begins to acknowledge a message. If it returns false, the caller must send a ShareAcknowledge
 // request instead. awaited says that something may wait until the acknowledgement is Applied.
 func (s *Session) Accept(a Ack, awaited bool) bool {
-	if at := s.place.Load(); at == nil || s.detached || s.closing || at.lease == s.acks.unknownTo {
+	if !s.takesAcks() {
 		return false
 	}
 	s.acks.unsent, s.acks.awaited = append(s.acks.unsent, a), awaited
 	s.start()
 	return true
+}
+
+// maxGathered is the number of acknowledgements that leave without waiting for a tick.
+const maxGathered = 256
+
+// AcceptLater is Accept for an acknowledgement that nothing waits for. It leaves with the next call or tick.
+func (s *Session) AcceptLater(a Ack) bool {
+	if !s.takesAcks() {
+		return false
+	}
+	if s.acks.unsent = append(s.acks.unsent, a); len(s.acks.unsent) >= maxGathered {
+		s.start()
+	}
+	s.watchAcks()
+	return true
+}
+
+func (s *Session) takesAcks() bool {
+	at := s.place.Load()
+	return at != nil && !s.detached && !s.closing && at.lease != s.acks.unknownTo
 }
 
 // Accepting says whether some acknowledgements have not ended.
@@ -122,11 +142,13 @@ func (s *Service) takeUnconfirmed() (sessions []*Session) {
 	return sessions
 }
 
-// confirmAcks makes idle sessions ask whether their last acknowledgements are committed.
+// confirmAcks makes idle sessions send their acknowledgements, and ask whether these are committed.
 func confirmAcks(sessions []*Session) {
 	for _, s := range sessions {
 		s.Mutex.Lock()
 		switch s.acks.watched = false; {
+		case len(s.acks.unsent) > 0:
+			s.start()
 		case len(s.acks.sent) == 0:
 			s.acks.sent = nil // frees the array
 		case s.acks.fresh:

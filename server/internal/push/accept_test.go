@@ -55,6 +55,30 @@ func TestAcksShareTheEntriesOfAcquisitions(t *testing.T) {
 	})
 }
 
+func TestGatheredAcksShareOneCall(t *testing.T) {
+	for _, messages := range []int{2, 20} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			c := w.consume(2, 100, Profile{})
+			w.produce(messages)
+			time.Sleep(moment)
+			before := w.entries.Load()
+			for i := range messages {
+				c.Lock()
+				c.session.AcceptLater(ackOf(c.held[i]))
+				c.Unlock()
+				synctest.Wait()
+			}
+			c.wantStages(0, 0, 0)
+			time.Sleep(4 * tickInterval)
+			c.wantStages(messages, messages, 0)
+			if n := w.entries.Load() - before; n != 1 {
+				t.Errorf("%d acknowledgements took %d entries", messages, n)
+			}
+		})
+	}
+}
+
 func TestNewLeaderRecallsUncommittedAcks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
