@@ -14,6 +14,7 @@ import (
 //   - A publish waits until the leaders have applied the earlier settlements. It waits for the commit of those
 //     of its own queue, because a new leader would not know them otherwise. If that queue is unique, those of
 //     the connection's other channels count too, because many programs publish on a channel of their own.
+//     Exclusive queues are an exception, see commitSettlements.
 //   - A settlement waits until the earlier publishes have their answers. It does not wait for a full disk,
 //     which it may be about to free.
 //
@@ -170,10 +171,11 @@ func (ch *channel) publishInOrder(to *cluster.Topic, publish func()) {
 func isUnique(t *cluster.Topic) bool { return t.Configs[queue.ConfigUntil] == "done" }
 
 // commitSettlements sends the settlements of a queue now, as steps that last until their commit. An
-// exclusive queue never gets a new leader, so it need only apply them.
+// exclusive queue need only apply them, unless it is unique: its messages end with its node, and a publish does
+// not depend on them.
 func (ch *channel) commitSettlements(of *cluster.Topic) {
 	_, exclusive := ch.conn.exclusive[of.Name]
-	if exclusive && ch.order.waiting == 0 {
+	if exclusive = exclusive && !isUnique(of); exclusive && ch.order.waiting == 0 {
 		return
 	}
 	for from := range ch.order.sessions {

@@ -2,9 +2,9 @@ package amqpserver
 
 import (
 	"cmp"
-	"maps"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
