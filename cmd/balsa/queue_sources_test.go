@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -38,7 +39,15 @@ func TestSourcesOfSettings(t *testing.T) {
 	s.run(file, "import", "rabbitmq", "-")
 	s.commands("queue alter q --max-messages 1 --ttl none", `policy set p q {"max-length":2}`,
 		"queue alter q --max-messages none", "queue send q a b c", `policy set cap q {"max-length":4} --operator`,
-		"queue alter q --max-messages 9", "queue alter q --max-messages= --ttl=", "policy delete p")
+		"queue alter q --max-messages 9", "queue alter q --max-messages= --ttl=")
+	q := s.queues()
+	for poll := time.Tick(20 * time.Millisecond); ; <-poll { // the leader drops the oldest message a moment later
+		if stats, err := q.Stats(t.Context(), "q"); err != nil || stats[0].Waiting == 2 {
+			succeed(t, err)
+			break
+		}
+	}
+	s.commands("policy delete p")
 	s.says("", "queue describe q", "operator policy 'cap'", "argument")
 	s.says("", "queue describe q -o json", `"max-messages"`, `"name": "queue.max.messages"`, `"policy": "cap"`)
 	s.run(file, "import", "rabbitmq", "-")

@@ -23,7 +23,6 @@ import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.InvalidProducerEpochException;
-import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -239,7 +238,8 @@ public final class Transactions {
             check(cluster.values(topic, "read_committed").isEmpty(), "read_committed reads beyond an open transaction");
             cluster.restart(() -> cluster.transactionCoordinator(id)).join();
             await("the coordinator to abort the transaction", () -> cluster.values(topic, "read_committed").equals(List.of("behind")));
-            fails("a commit after the timeout", () -> { slow.commitTransaction(); return null; }, InvalidTxnStateException.class);
+            fails("a commit after the timeout", () -> { slow.commitTransaction(); return null; },
+                ProducerFencedException.class);
         }
         check(cluster.values(topic, "read_committed").equals(List.of("behind")), "a late commit counted");
     }
