@@ -15,6 +15,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"sync"
 )
 
 // ErrDamaged means that a file has lost some of its content.
@@ -78,7 +79,6 @@ type reader struct {
 	keys  [][]byte // sorted; if not nil, only the pages on the way to these keys, and their neighbours, are read
 	visit Visit    // may be nil
 	used  map[uint64]bool
-	spare []*buffers // a pass needs only as many as the tree is deep
 }
 
 // buffers has the memory for one page.
@@ -87,14 +87,8 @@ type buffers struct {
 	elements []element
 }
 
-func (r *reader) borrow() *buffers {
-	if len(r.spare) == 0 {
-		return &buffers{}
-	}
-	last := r.spare[len(r.spare)-1]
-	r.spare = r.spare[:len(r.spare)-1]
-	return last
-}
+// bufferPool keeps the check before each write from allocating its pages.
+var bufferPool = sync.Pool{New: func() any { return &buffers{} }}
 
 func read(f *os.File, keys [][]byte, visit Visit) (Info, error) {
 	stat, err := f.Stat()
@@ -258,8 +252,8 @@ func parseElements(spare []element, page []byte) (elements []element, end uint64
 // tree reads a page and those below it. Its keys must begin with first, and stay below limit, unless
 // these are nil. The bucket "" has the other buckets.
 func (r *reader) tree(bucket string, id uint64, first, limit []byte) error {
-	own := r.borrow()
-	defer func() { r.spare = append(r.spare, own) }()
+	own := bufferPool.Get().(*buffers)
+	defer bufferPool.Put(own)
 	page, err := r.page(own.page, id)
 	if err != nil {
 		return err
@@ -342,7 +336,9 @@ func (r *reader) checkFreelist() error {
 	if r.freelist == noFreelist {
 		return nil
 	}
-	page, err := r.page(r.borrow().page, r.freelist)
+	own := bufferPool.Get().(*buffers)
+	defer bufferPool.Put(own)
+	page, err := r.page(own.page, r.freelist)
 	if err != nil {
 		r.Flaw = err
 		return nil
