@@ -79,6 +79,7 @@ type reader struct {
 	keys  [][]byte // sorted; if not nil, only the pages on the way to these keys, and their neighbours, are read
 	visit Visit    // may be nil
 	used  map[uint64]bool
+	spare *spareBuffers
 }
 
 // buffers has the memory for one page.
@@ -87,8 +88,22 @@ type buffers struct {
 	elements []element
 }
 
-// bufferPool keeps the check before each write from allocating its pages.
-var bufferPool = sync.Pool{New: func() any { return &buffers{} }}
+// spareBuffers are the unused buffers of one pass, which needs only as many as the tree is deep.
+type spareBuffers []*buffers
+
+// sparePool hands them on to the next pass, so that the check before each write allocates no pages.
+var sparePool = sync.Pool{New: func() any { return &spareBuffers{} }}
+
+func (s *spareBuffers) get() *buffers {
+	if len(*s) == 0 {
+		return &buffers{}
+	}
+	last := (*s)[len(*s)-1]
+	*s = (*s)[:len(*s)-1]
+	return last
+}
+
+func (s *spareBuffers) put(b *buffers) { *s = append(*s, b) }
 
 func read(f *os.File, keys [][]byte, visit Visit) (Info, error) {
 	stat, err := f.Stat()
@@ -99,6 +114,8 @@ func read(f *os.File, keys [][]byte, visit Visit) (Info, error) {
 		return Info{}, ErrEmpty
 	}
 	r := &reader{file: f, size: uint64(stat.Size()), keys: keys, visit: visit, used: map[uint64]bool{}}
+	r.spare = sparePool.Get().(*spareBuffers)
+	defer sparePool.Put(r.spare)
 	if err := r.readMeta(); err != nil {
 		return Info{}, err
 	}
@@ -252,8 +269,8 @@ func parseElements(spare []element, page []byte) (elements []element, end uint64
 // tree reads a page and those below it. Its keys must begin with first, and stay below limit, unless
 // these are nil. The bucket "" has the other buckets.
 func (r *reader) tree(bucket string, id uint64, first, limit []byte) error {
-	own := bufferPool.Get().(*buffers)
-	defer bufferPool.Put(own)
+	own := r.spare.get()
+	defer r.spare.put(own)
 	page, err := r.page(own.page, id)
 	if err != nil {
 		return err
@@ -336,8 +353,8 @@ func (r *reader) checkFreelist() error {
 	if r.freelist == noFreelist {
 		return nil
 	}
-	own := bufferPool.Get().(*buffers)
-	defer bufferPool.Put(own)
+	own := r.spare.get()
+	defer r.spare.put(own)
 	page, err := r.page(own.page, r.freelist)
 	if err != nil {
 		r.Flaw = err
