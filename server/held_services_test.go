@@ -28,7 +28,8 @@ func TestNodeOffersServicesOnlyWhenComplete(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, _, err = raft.Introduce(t.Context(), nc, 9, service, nil)
+			const enveloped = 128
+			_, _, err = raft.Introduce(t.Context(), nc, 9, enveloped+service, nil)
 			var remote *raft.RemoteError
 			if err == nil || errors.As(err, &remote) && !strings.HasPrefix(remote.Text, "no service") {
 				names = append(names, peer.Name(service))

@@ -142,61 +142,32 @@ func TestCallOfAnEndedProcess(t *testing.T) {
 	}
 }
 
-// numbers records the service numbers that go over a network.
-func numbers(network *peertest.Network) *[]uint8 {
+// A call without a basis would pass every comparison, so only the services of CallAddress take one.
+func TestCallsWithoutBasis(t *testing.T) {
+	var network peertest.Network
+	callee, stranger := startBroker(&network, 2), network.Node(1)
+	for service, offered := range map[anyService]bool{
+		peer.Join: true, peer.Recover: true, peer.RecoveryStep: true, peer.Floors: false, peer.Requests: false,
+	} {
+		callee.serve(service)
+		_, err := peer.Call(t.Context(), stranger, 2, service, peer.Empty{})
+		if offered && err != nil || !offered && !errors.Is(err, peer.ErrNoService) {
+			t.Errorf("%s: %v", peer.Name(uint8(service)), err)
+		}
+	}
+}
+
+func TestCallOfAStartingBrokerIsSentOnce(t *testing.T) {
+	var network peertest.Network
 	var sent []uint8
 	network.Fault = func(_ context.Context, _, _ raft.NodeID, service uint8) error {
 		sent = append(sent, service)
 		return nil
 	}
-	return &sent
-}
-
-func TestBasisDuringAnUpgrade(t *testing.T) {
-	var network peertest.Network
-	sent := numbers(&network)
-	caller, earlier := startBroker(&network, 1), &broker{Peers: network.Node(2), meanwhile: func() {}}
-	earlier.serve(peer.Floors)
-	for range 4 {
-		if !caller.call(t, peer.Floors) {
-			t.Fatal("an earlier release does not answer")
-		}
+	caller := startBroker(&network, 1)
+	startBroker(&network, 2)
+	_, err := peer.Call(t.Context(), caller.Peers, 2, anyService(peer.Floors), peer.Empty{})
+	if !errors.Is(err, peer.ErrNoService) || !slices.Equal(sent, []uint8{peer.Floors + 128}) {
+		t.Errorf("sent %v: %v", sent, err)
 	}
-	const bare, enveloped = peer.Floors, peer.Floors + 128
-	if !slices.Equal(*sent, []uint8{enveloped, bare, enveloped, bare, bare, bare}) {
-		t.Errorf("sent %v, but only the first two calls may cost a second request", *sent)
-	}
-	if earlier.meanwhile = func() { caller.processes[2]++ }; caller.call(t, peer.Floors) {
-		t.Error("took the answer of an ended process")
-	}
-	upgraded := startBroker(&network, 2)
-	upgraded.processes[2]++
-	upgraded.version.Store(6)
-	upgraded.serve(peer.Floors)
-	synctest.Test(t, func(t *testing.T) {
-		if caller.call(t, peer.Floors) {
-			t.Error("the upgraded broker has got no basis")
-		}
-	})
-	if !(&broker{Peers: network.Node(1)}).call(t, peer.Floors) {
-		t.Error("a caller of an earlier release gets no answer")
-	}
-}
-
-// A broker may register a service between the two requests of a call.
-func TestStartingBrokerIsNoEarlierRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var network peertest.Network
-		caller, starting := startBroker(&network, 1), startBroker(&network, 2)
-		network.Fault = func(_ context.Context, _, _ raft.NodeID, service uint8) error {
-			if service == peer.Floors {
-				starting.serve(peer.Floors)
-			}
-			return nil
-		}
-		caller.call(t, peer.Floors)
-		if starting.version.Store(6); caller.call(t, peer.Floors) {
-			t.Error("the second call has no basis")
-		}
-	})
 }

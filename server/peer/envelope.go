@@ -8,8 +8,8 @@ import (
 	"balsa/raft"
 )
 
-// enveloped is added to the number of a service whose messages travel in envelopes. An earlier
-// release has no such service, so it gets the bare message under the plain number.
+// enveloped is added to the number of a service whose messages travel in envelopes. All calls between
+// connected brokers do. The plain number takes the bare message, see byAddress.
 const enveloped = 128
 
 // envelope is a call or an answer with its basis.
@@ -31,7 +31,7 @@ func (e *envelope) Fields(f *Fields) {
 
 // register passes the calls of a service to the handler that serve returns for their basis.
 func (p *Peers) register(service uint8, serve func(call basis) raft.Service) {
-	if p.state != nil { // first, see CallEncoded
+	if p.state != nil {
 		p.transport.Handle(enveloped+service, func(ctx context.Context, from raft.NodeID, b []byte) ([]byte, error) {
 			var call, answer envelope
 			err := Decode(b, &call)
@@ -49,7 +49,9 @@ func (p *Peers) register(service uint8, serve func(call basis) raft.Service) {
 			return Encode(&answer), nil
 		})
 	}
-	p.transport.Handle(service, serve(basis{}))
+	if p.state == nil || byAddress(service) {
+		p.transport.Handle(service, serve(basis{}))
+	}
 }
 
 // CallEncoded is raft.Host.Call with a basis, for packages that have their own Peers. The error
@@ -63,24 +65,6 @@ func (p *Peers) call(ctx context.Context, to raft.NodeID, service uint8, request
 	if p.state == nil {
 		return p.transport.Call(ctx, to, service, Encode(request))
 	}
-	before := p.link(to)
-	if !before.earlier {
-		message, err := p.callEnveloped(ctx, to, service, request)
-		if !lacksService(err) {
-			return message, err
-		}
-	}
-	message, err := p.transport.Call(ctx, to, service, Encode(request))
-	if err != nil {
-		return nil, err
-	}
-	// A starting broker lacks services, too. But it never has the plain number without the other.
-	// So only a process that had served this service before is known to be of an earlier release.
-	p.noteBare(to, before.process, service, before.bare[service])
-	return message, p.accept(service, to, basis{process: before.process})
-}
-
-func (p *Peers) callEnveloped(ctx context.Context, to raft.NodeID, service uint8, request Message) ([]byte, error) {
 	call := p.buffers.Fill(func(b []byte) []byte { // the message is the envelope's last field
 		return appendMessage(appendMessage(b, &envelope{basis: p.state.basis(p.Node())}), request)
 	})
@@ -108,9 +92,7 @@ func lacksService(err error) bool {
 // link is the knowledge about the process of another node.
 type link struct {
 	process uint64
-	ended   uint64              // the process before; the numbers are random, so they have no order
-	bare    [len(services)]bool // the services that the process has served without an envelope
-	earlier bool                // its release knows no envelopes
+	ended   uint64 // the process before; the numbers are random, so they have no order
 }
 
 // link returns the knowledge about the process to which this broker is connected.
@@ -123,14 +105,4 @@ func (p *Peers) link(node raft.NodeID) link {
 		p.links[node] = l
 	}
 	return l
-}
-
-// noteBare records that a process has served a call without an envelope.
-func (p *Peers) noteBare(node raft.NodeID, process uint64, service uint8, earlier bool) {
-	p.linksMu.Lock()
-	defer p.linksMu.Unlock()
-	if l := p.links[node]; l.process == process {
-		l.bare[service], l.earlier = true, l.earlier || earlier
-		p.links[node] = l
-	}
 }

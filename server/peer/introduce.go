@@ -18,7 +18,14 @@ func Introduce[Q, A any, PQ message[Q], PA message[A]](
 	return CallAddress[Q, A, PQ, PA](ctx, Dialer{TLS: t}, address, from, s, request)
 }
 
-// CallAddress calls a service of a broker of which only the address is known. from is the caller.
+// byAddress says whether a broker also offers a service to callers that are not connected to it:
+// joining nodes, refused nodes and commands. Their calls have no basis.
+func byAddress(service uint8) bool {
+	return service == Join || service == Recover || service == RecoveryStep
+}
+
+// CallAddress calls a service of a broker of which only the address is known. from is the caller. A
+// broker offers only Join, Recover and RecoveryStep in this way.
 func CallAddress[Q, A any, PQ message[Q], PA message[A]](
 	ctx context.Context, d Dialer, address string, from raft.NodeID, s Service[Q, A], request Q,
 ) (answer A, err error) {

@@ -40,7 +40,7 @@ func (c CallFunc) Call(ctx context.Context, to raft.NodeID, service uint8, paylo
 type Peers struct {
 	transport Transport
 	logger    *slog.Logger
-	state     *State // nil: calls have no basis, as those of earlier releases
+	state     *State // nil: calls have no basis
 
 	linksMu sync.Mutex // guards links
 	links   map[raft.NodeID]link
@@ -92,9 +92,9 @@ func NewWithState(t Transport, state State, logger *slog.Logger) *Peers {
 // Node returns the id of this broker.
 func (p *Peers) Node() raft.NodeID { return p.transport.Node() }
 
-// ErrNoService means that the other broker does not have the service: it runs an earlier release,
-// or it is still starting.
-var ErrNoService = errors.New("the broker's release does not have this service")
+// ErrNoService means that the other broker does not offer the service: it is still starting, or its
+// release lacks the service. The call has had no effect. The error proves nothing else.
+var ErrNoService = errors.New("the broker is starting, or its release does not have this service")
 
 // Handle registers the function that answers the requests to a service on this broker. The memory
 // of a request may be used again when the function has returned.
@@ -160,9 +160,9 @@ func Encoded[Q, A any, PQ message[Q], PA message[A]](
 // Call sends a request to a broker and returns its answer. If that is this broker, the handler is
 // called directly and gets the request itself, not a copy.
 //
-// The error is raft.ErrUnreachable if there is no connection, ErrNoService if the broker runs an
-// earlier release or is starting, ErrNotKnown if the call or the answer is stale, or a
-// *raft.RemoteError if the request failed there.
+// The error is raft.ErrUnreachable if there is no connection, ErrNoService if the broker does not
+// offer the service, ErrNotKnown if the call or the answer is stale, or a *raft.RemoteError if the
+// request failed there.
 func Call[Q, A any, PQ message[Q], PA message[A]](
 	ctx context.Context, p *Peers, to raft.NodeID, s Service[Q, A], request Q,
 ) (A, error) {

@@ -35,7 +35,7 @@ func quorumOfLeaderlessNode(leader raft.NodeID) *Quorum {
 	group := replicaOfThree{leader}
 	second := &Quorum{peers: network.NodeWithState(2, peer.State{Leadership: group.Leadership}), group: group}
 	peer.Handle(second.peers, quorumService, second.serve)
-	return &Quorum{peers: network.Node(3), group: replicaOfThree{raft.NoNode}}
+	return &Quorum{peers: network.NodeWithState(3, peer.State{}), group: replicaOfThree{raft.NoNode}}
 }
 
 // A node that was not told of its removal still has to answer UnregisterBroker.

@@ -53,7 +53,7 @@ func TestFloorsOfBrokersThatLag(t *testing.T) {
 		state := peer.State{Version: func() uint64 { return version }}
 		peer.Handle(network.NodeWithState(other, state), floorsService, there.serve)
 		here := &Queues{
-			Config:    Config{Peers: network.Node(node), Image: at(10)},
+			Config:    Config{Peers: network.NodeWithState(node, peer.State{}), Image: at(10)},
 			committed: func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) { return nil, nil },
 		}
 		got, err := here.floors(t.Context(), map[cluster.TopicID]struct{}{{1}: {}})

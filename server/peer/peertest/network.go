@@ -27,9 +27,9 @@ func (n *Network) Node(id raft.NodeID) *peer.Peers {
 	return peer.New(n.start(id), slog.New(slog.DiscardHandler))
 }
 
-// NodeWithState returns the Peers of a new broker whose calls have a basis. To it, a broker from
-// Node looks like one of an earlier release. Without the fields of state, the broker has started,
-// and knows no processes, no leader and no metadata.
+// NodeWithState returns the Peers of a new broker whose calls have a basis. It can call only brokers
+// of this kind. Without the fields of state, the broker has started, and knows no processes, no
+// leader and no metadata.
 func (n *Network) NodeWithState(id raft.NodeID, state peer.State) *peer.Peers {
 	if state.Process == nil {
 		state.Process = func(raft.NodeID) uint64 { return 0 }
