@@ -42,7 +42,7 @@ const (
 	frameGrowth = 8
 )
 
-var errFrame = errors.New("malformed frame")
+var errFrame = errors.New(malformedText)
 
 // buffers is the pool for the memory of frames.
 type buffers = bytepool.Pool

@@ -176,7 +176,11 @@ func (h *Host) Handle(service uint8, f Service) {
 // returns ErrUnreachable if there is no connection, and a *RemoteError if the service failed.
 func (h *Host) Call(ctx context.Context, to NodeID, service uint8, payload []byte) ([]byte, error) {
 	if to == h.node {
-		return h.answer(ctx, to, service, payload)
+		answer, err := h.answer(ctx, to, service, payload)
+		if _, lacks := errors.AsType[noServiceError](err); lacks {
+			err = fmt.Errorf("call this node: %w", err) // see encodeError
+		}
+		return answer, err
 	}
 	p := h.peer(to)
 	if p == nil {
@@ -194,7 +198,7 @@ func (h *Host) answer(ctx context.Context, from NodeID, service uint8, payload [
 	f := h.services[service]
 	h.mu.Unlock()
 	if f == nil {
-		return nil, fmt.Errorf("no service %d on node %d", service, h.node)
+		return nil, noServiceError{service, h.node}
 	}
 	return f(ctx, from, payload)
 }

@@ -171,48 +171,12 @@ func (c *conn) write(typ frameType, id uint64, body []byte, records *log.Slice) 
 	return c.out.write(buf)
 }
 
-// Codes of errors that the caller recognizes with errors.Is. A code is the first byte of an error
-// frame.
-const (
-	codeOther uint8 = iota
-	codeUnknownGroup
-	codeNotLeader
-	codeClosed
-)
-
-// encodeError returns the body of a frameError: a code, then a text for people.
-func encodeError(err error) []byte {
-	code := codeOther
-	switch {
-	case errors.Is(err, ErrUnknownGroup):
-		code = codeUnknownGroup
-	case errors.Is(err, ErrNotLeader):
-		code = codeNotLeader
-	case errors.Is(err, ErrClosed):
-		code = codeClosed
-	}
-	return append([]byte{code}, err.Error()...)
-}
-
-// RemoteError is an error of another node that has no code of its own.
-type RemoteError struct{ Text string }
-
-func (e *RemoteError) Error() string { return "remote: " + e.Text }
-
 func responseBody(f frame, request frameType) ([]byte, error) {
 	switch {
 	case f.typ == request|frameResponse:
 		return f.body, nil
 	case f.typ == frameError && len(f.body) > 0:
-		switch f.body[0] {
-		case codeUnknownGroup:
-			return nil, ErrUnknownGroup
-		case codeNotLeader:
-			return nil, ErrNotLeader
-		case codeClosed:
-			return nil, ErrClosed
-		}
-		return nil, &RemoteError{Text: string(f.body[1:])}
+		return nil, decodeError(f.body)
 	}
 	return nil, fmt.Errorf("%w: response of type %#x", errFrame, f.typ)
 }

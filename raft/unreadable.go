@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"strings"
 	"sync"
 	"time"
 
@@ -89,7 +88,7 @@ func (g *Group) fullCondition() condition {
 
 // suspectAfter has the chunk's records verified if the follower has refused them as malformed.
 func (c *chunk) suspectAfter(err error) {
-	if remote, ok := errors.AsType[*RemoteError](err); ok && strings.Contains(remote.Text, errFrame.Error()) {
+	if remote, ok := errors.AsType[*RemoteError](err); ok && errors.Is(remote, errFrame) {
 		for _, r := range c.records.Ranges {
 			r.Suspect()
 		}

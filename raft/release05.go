@@ -1,0 +1,26 @@
+package raft
+
+import (
+	"strings"
+
+	"balsa/internal/peererr"
+)
+
+// This file has what serves only to talk to nodes of release 0.5.
+
+// Release 0.5 has no codes for two errors. It sends these texts, and searches for them.
+const (
+	noServiceText = "no service " // the beginning of the text; the number of the service follows
+	malformedText = "malformed frame"
+)
+
+// reasonInText returns the error that a text without a code stands for, or nil.
+func reasonInText(text string) error {
+	switch {
+	case strings.HasPrefix(text, noServiceText):
+		return peererr.ErrNoService
+	case strings.Contains(text, malformedText):
+		return errFrame
+	}
+	return nil
+}

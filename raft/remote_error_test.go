@@ -1,0 +1,37 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"balsa/internal/peererr"
+)
+
+func TestRemoteErrorsHaveCodes(t *testing.T) {
+	for want, sent := range map[error]error{
+		peererr.ErrNoService: noServiceError{7, 2},
+		errFrame:             fmt.Errorf("%w: entry 3", errFrame),
+	} {
+		body := encodeError(sent)
+		reworded := append(body[:1:1], "other words"...)
+		if err := decodeError(reworded); !errors.Is(err, want) {
+			t.Errorf("%v with other words is not %v", sent, want)
+		}
+	}
+}
+
+// A caller repeats a request that has found no service. So the error must not come from a service that has run.
+func TestServiceCannotPassNoServiceOn(t *testing.T) {
+	h := &Host{node: 2}
+	_, local := h.Call(context.Background(), 2, 7, nil)
+	for _, inner := range []error{local, decodeError(encodeError(noServiceError{7, 3}))} {
+		if !errors.Is(inner, peererr.ErrNoService) {
+			t.Errorf("%v is not ErrNoService", inner)
+		}
+		if err := decodeError(encodeError(inner)); errors.Is(err, peererr.ErrNoService) {
+			t.Errorf("a service that returns %q seems to be missing", inner)
+		}
+	}
+}
