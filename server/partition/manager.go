@@ -128,9 +128,7 @@ type Manager struct {
 	suspects suspects
 	kept     atomic.Pointer[[]KeptLog]
 
-	unchecked []raft.GroupID // see checkFiles; only Run uses it
-	damage    atomic.Bool    // see HasDamage
-
+	damage     atomic.Bool   // see HasDamage
 	caughtUp   atomic.Bool   // see CaughtUp
 	configured atomic.Uint64 // the version of the metadata whose topic configs all replicas have
 }
@@ -270,7 +268,6 @@ func (m *Manager) Run(ctx context.Context) {
 	interval := m.sweepInterval()
 	retained := m.Now()
 	timers.Every(ctx, interval, func() {
-		m.checkFiles()
 		m.setFailedAside()
 		m.retryAside()
 		retention := m.Now().Sub(retained) >= m.RetentionCheck

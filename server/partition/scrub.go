@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"balsa/internal/timers"
@@ -12,11 +14,12 @@ import (
 	"balsa/raft"
 )
 
-// Records leave by sendfile, so a broker does not see that they are damaged. The scrubber verifies a
-// segment at once if a read has failed in it, and all others slowly. A replica with damage stays open,
-// because the rest of its log may be the only copy (docs/internals/adr/0038-health.md).
+// The scrubber is the only search for damage in open replicas (docs/internals/adr/0038-health.md). A broker
+// would notice neither kind by itself: writes to a deleted file succeed, and records leave by sendfile.
 
 const (
+	// fileChecks is the number of intact replicas whose files one round checks.
+	fileChecks = 200
 	// In each sweepInterval the scrubber reads scrubBytes, which makes 135 GiB a day. One read has up to
 	// scrubChunk, and counts as leastScrubCost or more.
 	scrubBytes     = 8 << 20
@@ -37,73 +40,143 @@ type scrubState struct {
 	doubted   bool // the last round has found a fault
 }
 
+// damage is the result of a check of one replica. The zero value says that the replica is intact.
+type damage struct {
+	lostFiles error // a file was deleted or replaced
+	records   error // some records cannot be read
+}
+
+// report acts on the result of a check. A replica that has lost files stops, until they are back or the other
+// voters rebuild it. One with damaged records stays open, because the rest of its log may be the only copy.
+func (m *Manager) report(ctx context.Context, r *localReplica, d damage) {
+	if d.lostFiles != nil {
+		_ = r.group.Outdate(d.lostFiles) // it fails only for an ephemeral replica
+		return
+	}
+	was := r.group.Unreadable()
+	if r.group.SetUnreadable(ctx, d.records != nil); was == (d.records != nil) {
+		return
+	}
+	if d.records == nil {
+		m.Logger.Info("a replica can read all its records again", "group", r.id)
+	} else if t := m.image.Load().Topics[r.id.Topic]; t != nil {
+		m.Logger.Error("a replica has damaged records", "topic", t.Name, "partition", r.id.Partition, "err", d.records)
+	}
+}
+
 // HasDamage reports whether an open replica cannot read all its records.
 func (m *Manager) HasDamage() bool { return m.damage.Load() }
 
-// scrub looks for damage until ctx ends.
-func (m *Manager) scrub(ctx context.Context) {
-	for wait := confirmAfter; timers.Sleep(ctx, wait); {
-		replicas := m.allReplicas()
-		budget, damage := scrubBytes, false
-		wait = sweepInterval
-		for _, r := range replicas {
-			if r.takenOut() || r.plog.Failed() != nil || r.plog.Ephemeral() {
-				continue
-			}
-			err := cmp.Or(r.checkStart(), m.verify(ctx, r, &budget))
-			if err != nil && !r.scrub.doubted {
-				wait = confirmAfter
-				_ = r.plog.RollAged(time.Nanosecond) // only a sealed segment can be deleted
-				r.bell.Ring()
-			} else {
-				m.setDamage(ctx, r, err)
-			}
-			r.scrub.doubted, damage = err != nil, damage || r.group.Unreadable()
-		}
-		m.damage.Store(damage)
+// CheckAllFiles stops all replicas whose files are missing or were replaced. Call it before a node serves
+// again whose LogsDir was away.
+func (m *Manager) CheckAllFiles() {
+	for _, r := range m.allReplicas() {
+		m.hasFiles(context.Background(), r)
 	}
 }
 
-func (m *Manager) setDamage(ctx context.Context, r *localReplica, damage error) {
-	was := r.group.Unreadable()
-	if r.group.SetUnreadable(ctx, damage != nil); was == (damage != nil) {
-		return
+// hasFiles reports whether a replica goes on with its files.
+func (m *Manager) hasFiles(ctx context.Context, r *localReplica) bool {
+	if r.takenOut() || r.plog.Ephemeral() {
+		return false
 	}
-	if damage == nil {
-		m.Logger.Info("a replica can read all its records again", "group", r.id)
-	} else if t := m.image.Load().Topics[r.id.Topic]; t != nil {
-		m.Logger.Error("a replica has damaged records", "topic", t.Name, "partition", r.id.Partition, "err", damage)
+	err := r.plog.CheckFiles()
+	if !errors.Is(err, log.ErrCorrupt) {
+		return true
 	}
+	m.report(ctx, r, damage{lostFiles: err})
+	return false
+}
+
+// scrubber is the state of Manager.scrub.
+type scrubber struct {
+	*Manager
+	unchecked            []raft.GroupID // their files come next
+	filesDue, recordsDue time.Time
+}
+
+// scrub looks for damage until ctx ends.
+func (m *Manager) scrub(ctx context.Context) {
+	s := scrubber{Manager: m}
+	for wait := min(confirmAfter, m.sweepInterval()); timers.Sleep(ctx, wait); {
+		now := time.Now()
+		if s.checkFiles(ctx, now); !now.Before(s.recordsDue) {
+			s.checkRecords(ctx, now)
+		}
+		wait = min(time.Until(s.filesDue), time.Until(s.recordsDue))
+	}
+}
+
+// checkFiles goes on after the replica at which its last call has stopped.
+func (s *scrubber) checkFiles(ctx context.Context, now time.Time) {
+	s.filesDue = now.Add(s.sweepInterval())
+	if mounted, _ := s.FS.Exists(s.logsDir); !mounted {
+		return // the volume may only be unmounted, and the whole node withdraws
+	}
+	if len(s.unchecked) == 0 {
+		s.mu.RLock()
+		s.unchecked = slices.Collect(maps.Keys(s.replicas))
+		s.mu.RUnlock()
+	}
+	for intact := 0; intact < fileChecks && len(s.unchecked) > 0; s.unchecked = s.unchecked[1:] {
+		if r := s.lookup(s.unchecked[0]); r != nil && s.hasFiles(ctx, r) {
+			intact++
+		}
+	}
+}
+
+// checkRecords verifies a segment at once if a read has failed in it, and all others slowly.
+func (s *scrubber) checkRecords(ctx context.Context, now time.Time) {
+	s.recordsDue = now.Add(sweepInterval)
+	budget, found := scrubBytes, false
+	for _, r := range s.allReplicas() {
+		if r.takenOut() || r.plog.Failed() != nil || r.plog.Ephemeral() {
+			continue
+		}
+		err := cmp.Or(r.checkStart(), s.verify(ctx, r, &budget))
+		if err != nil && !r.scrub.doubted {
+			s.recordsDue = time.Now().Add(confirmAfter)
+			_ = r.plog.RollAged(time.Nanosecond) // only a sealed segment can be deleted
+			r.bell.Ring()
+		} else {
+			s.report(ctx, r, damage{records: err})
+		}
+		r.scrub.doubted, found = err != nil, found || r.group.Unreadable()
+	}
+	s.damage.Store(found)
 }
 
 // verify returns the damage in the replica's log, or nil. Only the periodic pass uses up budget.
-func (m *Manager) verify(ctx context.Context, r *localReplica, budget *int) error {
-	s, stop := &r.scrub, false
+func (s *scrubber) verify(ctx context.Context, r *localReplica, budget *int) error {
+	state, stop := &r.scrub, false
 	read := func(from, end log.Index) (next log.Index, cost int) {
-		defer m.Budget.Yield(ctx, time.Now())
+		if now := time.Now(); !now.Before(s.filesDue) { // a whole segment may take many seconds
+			s.checkFiles(ctx, now)
+		}
+		defer s.Budget.Yield(ctx, time.Now())
 		next, bytes, err := r.plog.Verify(from, scrubChunk)
 		if err == nil || errors.Is(err, log.ErrCorrupt) { // other errors prove nothing
-			s.failedAt, s.damage = next, err
+			state.failedAt, state.damage = next, err
 		}
 		if stop = err != nil || ctx.Err() != nil; bytes == 0 && !stop {
 			next = end
 		}
 		return next, max(bytes, leastScrubCost)
 	}
-	if s.damage != nil {
-		read(s.failedAt, 0)
+	if state.damage != nil {
+		read(state.failedAt, 0)
 	}
 	for next, end := r.plog.TakeSuspect(); !stop && next < end; {
 		next, _ = read(next, end)
 	}
-	if now := m.Now(); s.next >= s.end && now.Sub(s.began).Abs() >= scrubPeriod {
-		s.next, s.end, s.began = 1, r.plog.LastIndex()+1, now
+	if now := s.Now(); state.next >= state.end && now.Sub(state.began).Abs() >= scrubPeriod {
+		state.next, state.end, state.began = 1, r.plog.LastIndex()+1, now
 	}
-	for !stop && *budget > 0 && s.next < s.end {
-		next, cost := read(s.next, s.end)
-		s.next, *budget = next, *budget-cost
+	for !stop && *budget > 0 && state.next < state.end {
+		next, cost := read(state.next, state.end)
+		state.next, *budget = next, *budget-cost
 	}
-	return s.damage
+	return state.damage
 }
 
 // checkStart returns an error if the replica's oldest files are missing. The log takes that for the work
