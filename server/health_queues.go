@@ -3,13 +3,14 @@ package server
 import (
 	"balsa/internal/keylimit"
 	"balsa/protocol"
+	"balsa/server/internal/observe"
 )
 
 // misplaced adds up the messages that producers have sent to the wrong partitions on this node, by
 // topic. It includes partitions that the node no longer leads.
 func (s *Server) misplaced() map[string]keylimit.Misplaced {
 	topics := map[string]keylimit.Misplaced{}
-	for _, p := range s.manager.Partitions() {
+	for p := range observe.All(s.manager) {
 		if found := p.Misplaced(); found != nil {
 			sum := topics[p.Topic]
 			sum.Add(*found)
@@ -39,8 +40,8 @@ func (s *Server) queueHealth() *protocol.QueueHealth {
 // fullQueues returns the overflow modes of the queues of which this node leads a full partition.
 func (s *Server) fullQueues() map[string]string {
 	full := map[string]string{}
-	for _, p := range s.manager.Queues() {
-		if overflow := p.Delivery().Overflow(); overflow != "" && len(full) < maxNamedTopics {
+	for p := range observe.Queues(s.manager) {
+		if overflow := p.Overflow(); overflow != "" && len(full) < maxNamedTopics {
 			full[p.Topic] = overflow
 		}
 	}

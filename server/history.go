@@ -11,6 +11,7 @@ import (
 	"balsa/internal/rules/bounds"
 	"balsa/server/access"
 	"balsa/server/internal/history"
+	"balsa/server/internal/observe"
 )
 
 func (s *Server) newHistory() *history.Node {
@@ -33,9 +34,8 @@ func (s *Server) runHistory(ctx context.Context) {
 }
 
 func (s *Server) ledPartitions() []history.Partition {
-	all := s.manager.Partitions()
-	led := make([]history.Partition, 0, len(all))
-	for _, p := range all {
+	var led []history.Partition
+	for p := range observe.Led(s.manager) {
 		l := p.Leadership()
 		if l.Leader != s.node || !l.Ready {
 			continue
@@ -43,13 +43,9 @@ func (s *Server) ledPartitions() []history.Partition {
 		start, end, _ := p.Offsets()
 		one := history.Partition{
 			TopicPartition: p.TopicPartition(), Name: p.Topic, Epoch: int32(l.Epoch),
-			Start: int64(start), End: int64(end),
-			Progress: func(group string) (lag, delayed int64, err error) {
-				state, err := p.ShareState(group, 0)
-				return state.Lag, state.Delayed, err
-			},
+			Start: int64(start), End: int64(end), Progress: p.Progress,
 		}
-		for _, d := range p.Delivery().Depths() {
+		for _, d := range p.Depths(time.Time{}) {
 			one.Depths = append(one.Depths, history.Depth{
 				Group: d.Group, Waiting: d.Waiting, InFlight: d.InFlight, Delayed: d.Delayed, Finished: d.Finished,
 				Epoch: uint32(d.Epoch.Term<<20 + d.Epoch.Number),

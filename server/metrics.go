@@ -9,8 +9,8 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/coordinator"
+	"balsa/server/internal/observe"
 	"balsa/server/metrics"
-	"balsa/server/partition"
 )
 
 // metrics returns the handler that answers Prometheus.
@@ -118,7 +118,7 @@ func (s *Server) replicaCounts() metrics.Replicas {
 	for _, n := range s.leaderless() {
 		r.Leaderless += n
 	}
-	for _, p := range s.manager.Partitions() {
+	for p := range observe.All(s.manager) {
 		r.Bytes += p.Size()
 		if !p.Leads() {
 			r.Following++
@@ -147,7 +147,7 @@ func (s *Server) leaderless() map[string]int {
 
 // lacksReplica says whether a replica of a partition that this node leads does not work, or is
 // behind.
-func (s *Server) lacksReplica(image *cluster.Image, p *partition.Partition) bool {
+func (s *Server) lacksReplica(image *cluster.Image, p observe.Partition) bool {
 	assigned, _ := image.Partition(p.ID.Topic, p.ID.Partition)
 	return slices.ContainsFunc(assigned.Replicas, func(n raft.NodeID) bool {
 		return n != s.node && !s.InSync(n, p.ID.Topic, p.ID.Partition)

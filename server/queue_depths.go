@@ -11,10 +11,9 @@ import (
 	"balsa/internal/timers"
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/delivery"
+	"balsa/server/internal/observe"
 	"balsa/server/internal/queuestate"
 	"balsa/server/metrics"
-	"balsa/server/partition"
 )
 
 // maxCounting keeps a scrape within Prometheus's default timeout. After it, all unread records count
@@ -26,13 +25,10 @@ func (s *Server) queueDepths() metrics.Queues {
 	sums, deadline := depthSums{at: map[[2]string]int{}}, time.Now().Add(maxCounting)
 	// A topic gets a number only where it has a leader. Otherwise 0 would stand for unknown.
 	letters, sources := map[string]int64{}, s.resolver.DeadLetterSources(s.Image())
-	for _, p := range s.manager.Partitions() {
-		if !p.Leads() {
-			continue
-		}
+	for p := range observe.Led(s.manager) {
 		start, end, _ := p.Offsets()
 		undone := int64(end - start)
-		for _, d := range p.Delivery().CountDepths("", true, deadline) {
+		for _, d := range p.Depths(deadline) {
 			sums.add(p, &d)
 			if d.Group == p.Topic { // redrives read dead letters as this group
 				undone = d.Waiting + d.InFlight + d.Delayed
@@ -56,7 +52,7 @@ type depthSums struct {
 }
 
 // add adds the depth of a group in one partition.
-func (s *depthSums) add(p *partition.Partition, d *delivery.Depth) {
+func (s *depthSums) add(p observe.Partition, d *observe.Depth) {
 	key := [2]string{p.Topic, d.Group}
 	i, known := s.at[key]
 	if !known {
@@ -69,7 +65,7 @@ func (s *depthSums) add(p *partition.Partition, d *delivery.Depth) {
 	sum.InFlight += d.InFlight
 	sum.Delayed += d.Delayed
 	sum.DeadLettering += d.DeadLettering
-	if r, err := p.Delivery().Report(d.Group, 0); err == nil {
+	if r, err := p.Report(d.Group, 0); err == nil {
 		sum.HeldByInFlight += r.Held[keylimit.ByInFlight]
 		sum.HeldByRate += r.Held[keylimit.ByRate]
 		sum.HeldByOrder += r.Held[keylimit.ByOrder]
@@ -81,7 +77,7 @@ func (s *depthSums) add(p *partition.Partition, d *delivery.Depth) {
 	if d.Waiting+d.InFlight+d.DeadLettering == 0 {
 		return
 	}
-	if t, ok := p.Delivery().DueSince(d.Group); ok && (sum.Oldest.IsZero() || t.Before(sum.Oldest)) {
+	if t, ok := p.DueSince(d.Group); ok && (sum.Oldest.IsZero() || t.Before(sum.Oldest)) {
 		sum.Oldest = t
 	}
 }
