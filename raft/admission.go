@@ -50,7 +50,7 @@ func (g *Group) admitDirectory(ctx context.Context, s *session) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("exchange rosters: %w", err)
-	case theirs == nil || theirs.state != directoryJoining:
+	case theirs.state != directoryJoining:
 		return nil
 	case g.id != MetadataGroup:
 		return errDirectoryJoins

@@ -15,8 +15,6 @@ func (g *Group) prepareElection(request any) error {
 	switch r := request.(type) {
 	case *hraft.RequestVoteRequest:
 		g.vouchFor(&r.RPCHeader, logEnd{term: r.LastLogTerm, index: r.LastLogIndex})
-	case *hraft.RequestPreVoteRequest:
-		g.vouchFor(&r.RPCHeader, logEnd{term: r.LastLogTerm, index: r.LastLogIndex})
 	case *hraft.TimeoutNowRequest:
 		if !g.Votes() {
 			return errNoVoter
@@ -37,7 +35,7 @@ func (g *Group) prepareElection(request any) error {
 // from raising the term.
 //
 // The library checks the header's ID, and records the vote for its Addr. So the ID becomes that of
-// any voter. An empty ID would pass in a vote, but not in a pre-vote.
+// any voter.
 func (g *Group) vouchFor(candidate *hraft.RPCHeader, end logEnd) {
 	if _, voter := g.isMember(parseNode(string(candidate.ID))); voter || g.hearsLeader() {
 		return

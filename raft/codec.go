@@ -245,7 +245,7 @@ const (
 )
 
 // needsAppend replaces LastLog in the answers to heartbeats, from when a replica opens until it
-// acknowledges an append. Releases that do not know this mark ignore that field.
+// acknowledges an append.
 const needsAppend = math.MaxUint64
 
 // nextBeatResult takes the answer to the next heartbeat of a frame from d. Of its appendResponse it
@@ -267,9 +267,8 @@ func nextBeatResult(d *wire.Decoder) beatResult {
 	return beatAccepted
 }
 
-// vote is the request of RequestVote and RequestPreVote, which differ only in the frame's type, and
-// of TimeoutNow, which uses only the group. The answers have the same form: term is the voter's,
-// and transfer tells whether the vote is granted.
+// vote is the request of RequestVote, and of TimeoutNow, which uses only the group. The answers have
+// the same form: term is the voter's, and transfer tells whether the vote is granted.
 type vote struct {
 	group     GroupID
 	term      uint64

@@ -41,8 +41,8 @@ func TestGoldenBodies(t *testing.T) {
 		{&vote{id, 1, 2, 3, true}, goldenGroup + "0000000000000001 0000000000000002 0000000000000003 01"},
 		{&snapshotRequest{id, install, []byte("s")}, goldenGroup + "01 0000000000000002 0000000000000003 0000000000000004 0000000000000005 0000000163 73"},
 		{&hello{from: 1, to: -1, class: 2, incarnation: 3, cluster: "c"}, "62616c31 00000001 ffffffff 02 0000000000000003 63"},
-		{&hello{class: 2, offersRoster: true}, "62616c31 00000000 00000000 82 0000000000000000"},
-		{&hello{class: 2, acceptsRoster: true}, "62616c31 00000000 00000000 42 0000000000000000"},
+		{&hello{class: 2, mark: markCall}, "62616c31 00000000 00000000 82 0000000000000000"},
+		{&hello{class: 2, mark: markAnswer}, "62616c31 00000000 00000000 62 0000000000000000"},
 		{
 			&roster{7, directoryMember, rosterEntries{{"c", 3}: {9, 4, 5}}},
 			"02 0000000000000007 02 01 0163 00000003 09 0000000000000004 0000000000000005",
@@ -59,6 +59,11 @@ func TestGoldenBodies(t *testing.T) {
 			}, true},
 			"02 0000000000000007 02 00  01 0000000000000001 0000000000000002 03 04 00" +
 				"01 0000000000000002 0901 0000 0000 0000 0000 0000 0000 0000  01",
+		},
+		{&preVoteRequest{group: id, handsOver: true}, goldenGroup + "01 09"},
+		{
+			&preVoteResponse{leader: 1, abstains: true, term: 2, end: logEnd{term: 3, index: 4}, candidacy: true},
+			"00000001 01 0000000000000002 0000000000000003 0000000000000004 01",
 		},
 		{&report{admitted, 2, true}, "05 0000000000000002 01"},
 		{&memberRequest{memberRebuild, id, 1, 0, 0}, "01 02" + goldenGroup + "0000000000000001"},

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"balsa/internal/wire"
 )
 
 func TestACopyOfALivingNodeIsRefused(t *testing.T) {
@@ -16,8 +18,11 @@ func TestACopyOfALivingNodeIsRefused(t *testing.T) {
 		const copied, newDisk = 77, 99
 		greet := func(incarnation uint64, cluster, refusal string) {
 			t.Helper()
-			caller := hello{from: 2, to: 1, class: classControl, incarnation: incarnation, cluster: cluster}
-			_, err := newConn(c.dialSilently(t), &buffers{}).greet(caller)
+			caller := newConn(c.dialSilently(t), &buffers{})
+			_, err := caller.greet(hello{from: 2, to: 1, mark: markCall, incarnation: incarnation, cluster: cluster})
+			if err == nil {
+				_, err = caller.roundTrip(frameRoster, wire.Append(nil, &rosterFrame{roster: &roster{id: 5}}))
+			}
 			if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
 				t.Errorf("process %d: %v, want %q", incarnation, err, refusal)
 			}

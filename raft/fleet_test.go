@@ -15,7 +15,6 @@ import (
 	"go.etcd.io/bbolt"
 
 	"balsa/internal/timers"
-	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/vfs"
 )
@@ -33,8 +32,6 @@ type fleet struct {
 	lose atomic.Pointer[func(lostRequest) bool] // selects requests that never arrive
 	// distance delays the requests to some nodes. Set it before the hosts start.
 	distance map[NodeID]time.Duration
-	// oldHello makes all nodes answer a hello as a release without pipelines does.
-	oldHello bool
 }
 
 // lostRequest is a request on its way to another node.
@@ -151,13 +148,6 @@ func (f *fleet) dial(ctx context.Context, from, to NodeID) (net.Conn, error) {
 	near, relay := net.Pipe()
 	go func() {
 		defer relay.Close()
-		if f.oldHello {
-			answer, _ := readFrame(far, &buffers{}, maxHello)
-			h, _ := decodeHello(answer.body)
-			h.ordersAppends = false
-			answer.body = wire.Append(nil, &h)
-			_, _ = relay.Write(frameBytes(answer))
-		}
 		_, _ = io.Copy(relay, far)
 	}()
 	go func() {

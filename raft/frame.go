@@ -19,7 +19,7 @@ const (
 	frameHeartbeats
 	frameAppend
 	frameVote
-	framePreVote
+	_ // unused
 	frameTimeoutNow
 	frameSnapshot
 	frameCall

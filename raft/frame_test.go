@@ -58,7 +58,7 @@ func FuzzInboundBodies(f *testing.F) {
 	f.Add(uint8(frameAppend), wire.Append(nil, &appendHeader{count: 1, batches: true}))
 	f.Add(uint8(frameVote), wire.Append(nil, &vote{term: 3}))
 	f.Add(uint8(frameHello), wire.Append(nil, &hello{from: 1, to: 2}))
-	f.Add(uint8(frameRoster), wire.Append(nil, &roster{joined: rosterEntries{{node: 1}: {}}}))
+	f.Add(uint8(frameRoster), wire.Append(nil, &rosterFrame{roster: &roster{joined: rosterEntries{{node: 1}: {}}}}))
 	f.Fuzz(func(t *testing.T, typ uint8, body []byte) {
 		switch frameType(typ) {
 		case frameAppend:

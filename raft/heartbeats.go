@@ -269,7 +269,6 @@ func (in *inbound) heartbeats(f frame) {
 	}
 	body := wire.Encoder{B: in.host.pool.Get(1 + n*(1+appendResponseLen))[:0]}
 	status := in.host.status()
-	status.draining = status.draining || in.host.declines.Load() && !in.caller.offersRoster
 	status.Fields(body.Fields())
 	deadline := time.NewTimer(beatGrace)
 	defer deadline.Stop()

@@ -73,7 +73,6 @@ type Host struct {
 	incarnation  uint64
 	draining     atomic.Bool
 	withdrawn    atomic.Bool  // by Withdraw, or because of a Refusal
-	declines     atomic.Bool  // see DeclineLeaderships
 	cutTime      atomic.Int64 // see PlanCut, in ns since 1970; 0: none
 	stable       *stableDB
 	roster       *rosterStore

@@ -118,7 +118,7 @@ func (in *inbound) dispatch(ctx context.Context, f frame) {
 		in.handlers.Go(func() { in.heartbeats(f) })
 	case frameAppend:
 		in.handlers.Go(func() { in.append(ctx, f) })
-	case frameVote, framePreVote, frameTimeoutNow:
+	case frameVote, frameTimeoutNow:
 		in.handlers.Go(func() { in.election(ctx, f) })
 	case framePart:
 		in.handlers.Go(func() { in.part(ctx, f) })
@@ -237,7 +237,7 @@ func (g *Group) deliver(rpc hraft.RPC) (any, error) {
 // isElection reports whether a request asks a replica to vote, or to start an election.
 func isElection(request any) bool {
 	switch request.(type) {
-	case *hraft.RequestVoteRequest, *hraft.RequestPreVoteRequest, *hraft.TimeoutNowRequest:
+	case *hraft.RequestVoteRequest, *hraft.TimeoutNowRequest:
 		return true
 	}
 	return false
@@ -256,10 +256,6 @@ func (in *inbound) election(ctx context.Context, f frame) {
 			RPCHeader: rpcHeader(in.caller.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
 			LeadershipTransfer: v.transfer,
 		}
-	case framePreVote:
-		cmd = &hraft.RequestPreVoteRequest{
-			RPCHeader: rpcHeader(in.caller.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
-		}
 	default:
 		if in.host.draining.Load() {
 			in.respond(f, nil, errors.New("this node is stopping and takes no leadership"))
@@ -277,10 +273,7 @@ func (in *inbound) election(ctx context.Context, f frame) {
 		return
 	}
 	var body []byte
-	switch resp := resp.(type) {
-	case *hraft.RequestVoteResponse:
-		body = wire.Append(nil, &vote{term: resp.Term, transfer: resp.Granted})
-	case *hraft.RequestPreVoteResponse:
+	if resp, ok := resp.(*hraft.RequestVoteResponse); ok {
 		body = wire.Append(nil, &vote{term: resp.Term, transfer: resp.Granted})
 	}
 	in.respond(f, body, nil)

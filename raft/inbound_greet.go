@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -41,11 +40,11 @@ func (in *inbound) greet(ctx context.Context) (bool, error) {
 	}
 	in.caller.hello = h
 	answer := hello{from: in.host.node, to: h.from, class: h.class, incarnation: in.host.incarnation}
-	if h.offersRoster {
-		answer.acceptsRoster, answer.ordersAppends, answer.cluster = true, true, in.host.cluster()
+	if h.incarnation != anonymous {
+		answer.mark, answer.cluster = markAnswer, in.host.cluster()
 	}
 	in.respond(f, wire.Append(nil, &answer), nil)
-	if h.offersRoster {
+	if h.incarnation != anonymous {
 		if err := in.greetRoster(); err != nil {
 			return false, err
 		}
@@ -72,9 +71,8 @@ func (in *inbound) admit(h hello) error {
 		return fmt.Errorf("node %d has the data of cluster %s, but node %d that of cluster %s",
 			h.from, h.cluster, in.host.node, own)
 	}
-	if h.offersRoster || h.incarnation == anonymous {
-		return nil // greetRoster checks the former, and the latter only ask to join
+	if h.incarnation == anonymous {
+		return nil // it is no member, and asks one question
 	}
-	_, err := in.host.acceptDirectory(h, nil)
-	return cmp.Or(err, in.host.checkSingle(h))
+	return h.checkMark(markCall)
 }

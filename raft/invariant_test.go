@@ -94,7 +94,7 @@ func TestJoiningReplicaHasNoVote(t *testing.T) {
 			rpc.Respond(&hraft.RequestVoteResponse{Granted: true}, nil)
 		}()
 		wantBroken(t, "I7", func() { _ = ask(&hraft.RequestVoteRequest{}) })
-		for _, request := range []any{&hraft.RequestVoteRequest{}, &hraft.RequestPreVoteRequest{}, &hraft.TimeoutNowRequest{}} {
+		for _, request := range []any{&hraft.RequestVoteRequest{}, &hraft.TimeoutNowRequest{}} {
 			if err := ask(request); !errors.Is(err, errJoining) {
 				t.Errorf("%T: %v", request, err)
 			}

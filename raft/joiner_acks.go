@@ -20,7 +20,7 @@ var errJoinerAck = errors.New("the replica lost its memory, so its acknowledgeme
 // may still list it as a voter, and must not count it.
 //
 // The mark is NoRetryBackoff together with Success. The library sets and reads that field only in a
-// refusal, so releases that do not know the mark neither send it nor mind it.
+// refusal.
 func asJoiner(answer any) any {
 	switch a := answer.(type) {
 	case *hraft.AppendEntriesResponse:

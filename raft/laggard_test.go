@@ -96,32 +96,30 @@ func TestLaggardDoesNotKnowItsPromotion(t *testing.T) {
 
 func TestVoteForUnknownCandidate(t *testing.T) {
 	t.Parallel()
-	for _, typ := range []frameType{framePreVote, frameVote} {
-		for _, test := range []struct{ led, ahead, granted bool }{{ahead: true, granted: true}, {}, {led: true, ahead: true}} {
-			t.Run(fmt.Sprintf("%d %+v", typ, test), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					c := bubbleWithJoiner(t)
-					defer c.stop()
-					if !test.led {
-						c.nodes[0].stop()
-						c.nodes[2].stop()
-					}
-					time.Sleep(campaignTimeout)
-					voter := c.nodes[1].group
-					term, end := voter.raft.CurrentTerm(), voter.logEnd()
-					v := vote{term: term + 1, lastTerm: end.term, lastIndex: end.index, transfer: true}
-					if test.ahead {
-						v.lastIndex++
-					}
-					answer, err := c.nodes[3].group.trans.elect(2, typ, v)
-					if err != nil || answer.transfer != test.granted {
-						t.Errorf("answer %+v, %v", answer, err)
-					}
-					if now := voter.raft.CurrentTerm(); !test.granted && now != term {
-						t.Errorf("the voter went from term %d to term %d", term, now)
-					}
-				})
+	for _, test := range []struct{ led, ahead, granted bool }{{ahead: true, granted: true}, {}, {led: true, ahead: true}} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := bubbleWithJoiner(t)
+				defer c.stop()
+				if !test.led {
+					c.nodes[0].stop()
+					c.nodes[2].stop()
+				}
+				time.Sleep(campaignTimeout)
+				voter := c.nodes[1].group
+				term, end := voter.raft.CurrentTerm(), voter.logEnd()
+				v := vote{term: term + 1, lastTerm: end.term, lastIndex: end.index, transfer: true}
+				if test.ahead {
+					v.lastIndex++
+				}
+				answer, err := c.nodes[3].group.trans.elect(2, frameVote, v)
+				if err != nil || answer.transfer != test.granted {
+					t.Errorf("answer %+v, %v", answer, err)
+				}
+				if now := voter.raft.CurrentTerm(); !test.granted && now != term {
+					t.Errorf("the voter went from term %d to term %d", term, now)
+				}
 			})
-		}
+		})
 	}
 }

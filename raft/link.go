@@ -185,22 +185,28 @@ func responseBody(f frame, request frameType) ([]byte, error) {
 type hello struct {
 	from, to    NodeID // the sender, and the node that it expects at the other end
 	class       uint8
+	mark        uint8  // markCall or markAnswer; 0 in both directions if the caller is anonymous
 	incarnation uint64 // a random number for each start of the sender's process
-	cluster     string // the id of the sender's cluster; empty if unknown, and in answers without a roster
-
-	// The rosters follow if the caller offers its own and the answer accepts it.
-	offersRoster, acceptsRoster bool
-	// ordersAppends is set in the answer of a node that knows appendHeader.ahead.
-	ordersAppends bool
+	cluster     string // the id of the sender's cluster; empty if unknown, or if the caller is anonymous
 }
 
-// The flags of a hello share a byte with its class, because nothing can follow the cluster's id.
-// Releases without rosters echo that byte, so each direction needs its own flag.
+// The mark of a hello shows that its sender is recent enough to run beside this node. It shares a byte
+// with the class, because nothing can follow the cluster's id. A node that is too old echoes that byte,
+// so each direction has its own mark.
 const (
-	helloOffersRoster  = 0x80
-	helloAcceptsRoster = 0x40
-	helloOrdersAppends = 0x20
+	markCall   = 0x80
+	markAnswer = 0x60
+	markBits   = markCall | markAnswer
 )
+
+// checkMark returns an error if the sender of a hello is too old. Both nodes log it.
+func (h *hello) checkMark(want uint8) error {
+	if h.mark&want == want {
+		return nil
+	}
+	return fmt.Errorf("node %d runs balsa 0.4 or earlier, and node %d runs beside only 0.5 or later: "+
+		"upgrade all nodes to 0.5 first, or stop all nodes and upgrade them together", h.from, h.to)
+}
 
 const helloMagic = 0x62616c31 // "bal1": the protocol and its version
 
@@ -212,20 +218,9 @@ func (h *hello) Fields(f *wire.Fields) {
 	}
 	wire.Fixed32(f, &h.from)
 	wire.Fixed32(f, &h.to)
-	class := h.class
-	if h.offersRoster {
-		class |= helloOffersRoster
-	}
-	if h.acceptsRoster {
-		class |= helloAcceptsRoster
-	}
-	if h.ordersAppends {
-		class |= helloOrdersAppends
-	}
+	class := h.class | h.mark
 	if wire.Byte(f, &class); f.Reading() {
-		h.class = class &^ (helloOffersRoster | helloAcceptsRoster | helloOrdersAppends)
-		h.ordersAppends = class&helloOrdersAppends != 0
-		h.offersRoster, h.acceptsRoster = class&helloOffersRoster != 0, class&helloAcceptsRoster != 0
+		h.class, h.mark = class&^markBits, class&markBits
 	}
 	wire.Fixed64(f, &h.incarnation)
 	cluster := []byte(h.cluster)

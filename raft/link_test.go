@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"balsa/internal/wire"
 )
 
 // A node with the addresses of another cluster must not exchange entries with it, in either
@@ -46,4 +48,30 @@ func TestOtherClustersAreRefused(t *testing.T) {
 		}
 		_ = nc.Close()
 	}
+}
+
+// A node of 0.4 or earlier calls without a mark, and answers with that of its caller.
+func TestOldNodesAreRefused(t *testing.T) {
+	withRosterCluster(t, 1, func(t *testing.T, c *rosterCluster) {
+		check := func(direction string, err error) {
+			t.Helper()
+			if err == nil || !strings.Contains(err.Error(), "node 2 runs balsa 0.4 or earlier, and node 1") {
+				t.Errorf("%s: %v", direction, err)
+			}
+		}
+		_, err := newConn(c.dialSilently(t), &buffers{}).greet(hello{from: 2, to: 1, incarnation: 77})
+		check("the old node calls", err)
+
+		near, far := net.Pipe()
+		defer near.Close()
+		go func() {
+			defer far.Close()
+			f, _ := readFrame(far, &buffers{}, maxHello)
+			h, _ := decodeHello(f.body)
+			h.from, h.to = h.to, h.from
+			_, _ = far.Write(encodeFrame(frameHello|frameResponse, 0, wire.Append(nil, &h)))
+		}()
+		_, _, err = newPeer(c.nodes[0].host, 2).greet(near, classData)
+		check("the old node answers", err)
+	})
 }

@@ -42,8 +42,7 @@ const (
 	admitted
 	// full: the replica remembers all its acknowledgements and votes.
 	full
-	// unreadable: the replica is full, but cannot read some older entries. A leader of a release up to 0.4
-	// takes it for unreachable.
+	// unreadable: the replica is full, but cannot read some older entries.
 	unreadable
 )
 

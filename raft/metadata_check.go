@@ -123,7 +123,7 @@ func unsealValue(key, sealed []byte) (value []byte, ok bool) {
 	return value, bytes.Equal(sealValue(key, value), sealed)
 }
 
-// checkAppend refuses damaged entries of the metadata. A leader of an earlier release sends them unchecked.
+// checkAppend refuses damaged entries of the metadata. Frames have no checksum of their own.
 func (g *Group) checkAppend(from NodeID, req *hraft.AppendEntriesRequest) error {
 	if g.id != MetadataGroup {
 		return nil

@@ -260,8 +260,8 @@ func TestStalledReplicaIsNotElected(t *testing.T) {
 	syncing.at.Store(&long)
 	eventually(t, "it stepped down", func() bool { return former.group.raft.State() != hraft.Leader })
 	for _, n := range c.nodes {
-		req := &hraft.RequestPreVoteRequest{Term: former.group.raft.CurrentTerm() + 1}
-		err := former.group.trans.RequestPreVote(hraft.ServerID(n.id.server()), "", req, &hraft.RequestPreVoteResponse{})
+		req := &hraft.RequestVoteRequest{Term: former.group.raft.CurrentTerm() + 1}
+		err := former.group.trans.RequestVote(hraft.ServerID(n.id.server()), "", req, &hraft.RequestVoteResponse{})
 		if !errors.Is(err, errStalled) {
 			t.Errorf("it asks node %d for its vote: %v", n.id, err)
 		}

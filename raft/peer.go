@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -233,7 +234,7 @@ func (p *peer) greet(nc net.Conn, class uint8) (*conn, greeting, error) {
 	}
 	c := newConn(nc, &p.host.pool)
 	h := hello{from: p.host.node, to: p.node, class: class, incarnation: p.host.incarnation, cluster: p.host.cluster()}
-	h.offersRoster = true
+	h.mark = markCall
 	answer, err := c.greet(h)
 	if err != nil {
 		return nil, greeting{}, err
@@ -241,7 +242,7 @@ func (p *peer) greet(nc net.Conn, class uint8) (*conn, greeting, error) {
 	if answer.from != p.node {
 		return nil, greeting{}, fmt.Errorf("node %d answers at the address of node %d", answer.from, p.node)
 	}
-	if err := p.checkNoCopy(answer.incarnation); err != nil {
+	if err := cmp.Or(answer.checkMark(markAnswer), p.checkNoCopy(answer.incarnation)); err != nil {
 		return nil, greeting{}, err
 	}
 	greeted, err := p.host.greetRoster(c, answer)

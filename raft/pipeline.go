@@ -61,7 +61,7 @@ func (f *flight) acknowledged() bool {
 // sendEntries returns a chunk with the follower's answer to a request. If the follower has acknowledged
 // it, the chunk may end before or after the request's entries, and it may begin after their first.
 func (t *groupTransport) sendEntries(s *session, n NodeID, req *hraft.AppendEntriesRequest) (c *chunk, err error) {
-	if !s.ordersAppends || s.distance.get() < leastGap {
+	if s.distance.get() < leastGap {
 		return t.sendAlone(s, n, req)
 	}
 	// The pipeline returns to the state that it came from, because forget may replace that meanwhile.

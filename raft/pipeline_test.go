@@ -248,20 +248,15 @@ func TestReplacedAppendIsNotSent(t *testing.T) {
 	})
 }
 
-func TestNothingIsSentAhead(t *testing.T) {
+func TestNothingIsSentAheadToANearFollower(t *testing.T) {
 	t.Parallel()
-	for to, configure := range map[string]func(*fleet){
-		"a near follower":    func(f *fleet) { f.distance[2] = leastGap - 1 },
-		"an earlier release": func(f *fleet) { f.oldHello = true },
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			d := newDistant(t, configure)
-			d.holdAppends(func(NodeID, appendHeader) bool { return !timers.Sleep(t.Context(), 3*leastGap) })
-			if d.stream(20, farTrip/7, d.small); d.ahead[2].Load() != 0 {
-				t.Errorf("%d appends were sent ahead to %s", d.ahead[2].Load(), to)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, func(f *fleet) { f.distance[2] = leastGap - 1 })
+		d.holdAppends(func(NodeID, appendHeader) bool { return !timers.Sleep(t.Context(), 3*leastGap) })
+		if d.stream(20, farTrip/7, d.small); d.ahead[2].Load() != 0 {
+			t.Errorf("%d appends were sent ahead", d.ahead[2].Load())
+		}
+	})
 }
 
 func TestFarFollowerKeepsUpAndCostsNothing(t *testing.T) {

@@ -25,8 +25,8 @@ type preVoteResult struct {
 	successor NodeID
 }
 
-// preVote asks the other voters whether this replica could win an election. The library skips its
-// own pre-vote if TimeoutNow starts the election.
+// preVote asks the other voters whether this replica could win an election. The library's own
+// pre-vote is off: it would skip that anyway, because TimeoutNow starts each election.
 func (c *campaign) preVote() preVoteResult {
 	g, yields := c.group, c.stillYields()
 	q := c.preVoteRequest()
@@ -62,7 +62,7 @@ func (c *campaign) handOver(to NodeID) {
 }
 
 func (c *campaign) preVoteRequest() *preVoteRequest {
-	return &preVoteRequest{group: c.group.id, wantsVote: true, wantsCandidacy: true, wanted: c.wanted.isSet()}
+	return &preVoteRequest{group: c.group.id, wanted: c.wanted.isSet()}
 }
 
 // ask returns the responses of the other voters that answer. late is set if one that is alive did

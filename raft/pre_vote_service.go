@@ -12,13 +12,9 @@ import (
 // preVoteService answers a preVoteRequest with a preVoteResponse.
 const preVoteService uint8 = 0
 
-// preVoteRequest asks how a replica would vote. Earlier releases send only its first field or two,
-// and ignore the others. They refuse an answer with more fields than they have asked for.
+// preVoteRequest asks how a replica would vote.
 type preVoteRequest struct {
-	group          GroupID
-	wantsVote      bool // if not set, the answer ends after the leader
-	wantsCandidacy bool // if not set, the answer ends before preVoteResponse.candidacy
-
+	group         GroupID
 	wanted        bool // clients wait for the group
 	awaitsOpening bool // see campaign
 	handsOver     bool // the caller cannot win, and gives its first rank to the replica
@@ -27,19 +23,13 @@ type preVoteRequest struct {
 // Fields implements wire.Message.
 func (q *preVoteRequest) Fields(f *wire.Fields) {
 	groupFields(f, &q.group)
-	if f.Reading() && !f.More() {
-		return
-	}
-	f.Bool(&q.wantsVote)
-	if f.Reading() && !f.More() {
-		return
-	}
-	f.Bits(&q.wantsCandidacy, &q.wanted, &q.awaitsOpening, &q.handsOver)
+	reserved := [...]bool{true, true} // always set, and never read
+	f.Bool(&reserved[0])
+	f.Bits(&reserved[1], &q.wanted, &q.awaitsOpening, &q.handsOver)
 }
 
 // preVoteResponse says how a replica would answer a request for its vote. If it hears a leader, the
-// other fields are zero. So are the fields that an earlier release does not send. An answer with
-// only the leader therefore counts as a vote for any candidate.
+// other fields are zero.
 type preVoteResponse struct {
 	leader NodeID // the leader that it hears, or NoNode
 	// abstains is set if the replica has no vote yet, or is busy with another election.
@@ -53,25 +43,13 @@ type preVoteResponse struct {
 	unopened bool
 }
 
-// The lengths of the answers to earlier releases.
-const (
-	leaderLen = 4
-	ballotLen = leaderLen + 1 + 3*8
-)
-
 // Fields implements wire.Message.
 func (s *preVoteResponse) Fields(f *wire.Fields) {
 	wire.Fixed32(f, &s.leader)
-	if f.Reading() && !f.More() {
-		return
-	}
 	f.Bool(&s.abstains)
 	termField(f, &s.term)
 	wire.Fixed64(f, &s.end.term)
 	wire.Fixed64(f, &s.end.index)
-	if f.Reading() && !f.More() {
-		return
-	}
 	f.Bits(&s.candidacy, &s.unopened)
 }
 
@@ -145,12 +123,5 @@ func (h *Host) servePreVote(ctx context.Context, _ NodeID, payload []byte) ([]by
 			c.wake()
 		}
 	}
-	answer := wire.Append(nil, &s)
-	switch {
-	case !q.wantsVote:
-		return answer[:leaderLen], nil
-	case !q.wantsCandidacy:
-		return answer[:ballotLen], nil
-	}
-	return answer, nil
+	return wire.Append(nil, &s), nil
 }

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"encoding/hex"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,46 +35,9 @@ func TestCouldWin(t *testing.T) {
 	}
 }
 
-func TestPreVoteResponseOfEarlierReleases(t *testing.T) {
-	h := &Host{}
-	short, err := h.servePreVote(t.Context(), 2, MetadataGroup.appendTo(nil))
-	if got := hex.EncodeToString(short); err != nil || got != "ffffffff" {
-		t.Fatalf("an earlier release gets %s, %v", got, err)
-	}
-	var s preVoteResponse
-	if err := wire.Decode(short, &s); err != nil {
-		t.Fatal(err)
-	}
-	if _, wins := (preVoteResponse{leader: NoNode}).couldWin([]preVoteResponse{s}, 3); !wins {
-		t.Errorf("the answer of an earlier release is no vote: %+v", s)
-	}
-	full := wire.Append(nil, &preVoteResponse{
-		leader: 1, abstains: true, term: 2, end: logEnd{term: 3, index: 4}, candidacy: true,
-	})
-	if got := hex.EncodeToString(full); got != "00000001"+"01"+"0000000000000002"+"0000000000000003"+"0000000000000004"+"01" {
-		t.Errorf("a pre-vote response is sent as %s", got)
-	}
-}
-
-// The release before candidacies asks with one byte after the group, and refuses a longer answer.
-func TestPreVoteResponseOfTheReleaseWithoutCandidacies(t *testing.T) {
-	answer, err := (&Host{}).servePreVote(t.Context(), 2, append(MetadataGroup.appendTo(nil), 1))
-	if err != nil || len(answer) != 29 {
-		t.Fatalf("it gets %x, %v", answer, err)
-	}
-	var s preVoteResponse
-	if err := wire.Decode(answer, &s); err != nil || s != (preVoteResponse{leader: NoNode}) {
-		t.Errorf("its answer is read as %+v, %v", s, err)
-	}
-	q := preVoteRequest{wantsVote: true, wantsCandidacy: true, handsOver: true}
-	if got := hex.EncodeToString(wire.Append(nil, &q)[groupIDLen:]); got != "0109" {
-		t.Errorf("a question ends with %s", got)
-	}
-}
-
 func FuzzPreVoteRequest(f *testing.F) {
 	f.Add(MetadataGroup.appendTo(nil))
-	f.Add(wire.Append(nil, &preVoteRequest{wantsVote: true, wantsCandidacy: true, awaitsOpening: true}))
+	f.Add(wire.Append(nil, &preVoteRequest{awaitsOpening: true}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		answer, err := (&Host{}).servePreVote(t.Context(), 2, b)
 		if err != nil {

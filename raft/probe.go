@@ -18,7 +18,7 @@ const (
 // the packets of one connection while the heartbeats on another go on. TCP gives up only after many
 // minutes, and appends have no time limit.
 //
-// A probe is a frame without heartbeats, which nodes of all releases answer at once. Any response
+// A probe is a frame without heartbeats, which every node answers at once. Any response
 // counts, because the probe may wait behind large appends.
 func (c *conn) probe() {
 	pause := time.NewTimer(probeEvery)

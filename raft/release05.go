@@ -24,3 +24,9 @@ func reasonInText(text string) error {
 	}
 	return nil
 }
+
+// same reports whether two stamps are equal, apart from their past. Release 0.5 passes stamps on without it.
+func (s stamp) same(other stamp) bool {
+	other.past = s.past
+	return s == other
+}

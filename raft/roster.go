@@ -8,8 +8,7 @@ import (
 	"balsa/internal/wire"
 )
 
-// directoryID is a random number that identifies a data directory. It is 0 for a node of a release
-// without rosters.
+// directoryID is a random number that identifies a data directory.
 type directoryID uint64
 
 // directoryState says whether the replicas in a data directory may count in their groups.
@@ -124,15 +123,11 @@ func (givenUpError) Error() string {
 }
 func (givenUpError) Unwrap() error { return ErrReplaced }
 
-// check returns an error if a node must be refused. theirs is that node's roster, or nil if its
-// release has none.
+// check returns an error if a node must be refused. theirs is that node's roster.
 func (r *roster) check(n clusterNode, theirs *roster) error {
 	switch e, joined := r.joined[n]; {
 	case !joined:
 		return nil
-	case theirs == nil:
-		return fmt.Errorf("node %d joined the cluster with a later release than it runs now: "+
-			"stop this process if its machine was replaced, or else upgrade it", n.node)
 	case theirs.state == directoryMember && e.id == noDirectory:
 		return fmt.Errorf("node %d: %w", n.node, givenUpError{})
 	case theirs.state == directoryMember && theirs.id != e.id:

@@ -29,10 +29,9 @@ func (r *rosterFrame) Fields(f *wire.Fields) {
 	if f.Reading() {
 		r.roster = &roster{}
 	}
-	if r.roster.Fields(f); !f.Reading() || f.More() {
-		r.stamps.Fields(f)
-	}
-	if !f.Reading() || f.More() { // release 0.5 ignores the rest
+	r.roster.Fields(f)
+	r.stamps.Fields(f)
+	if !f.Reading() || f.More() { // release 0.5 neither sends nor reads the rest
 		pasts{&r.stamps}.Fields(f)
 		f.Bool(&r.refused)
 	}
@@ -59,15 +58,10 @@ func (h *Host) nodeOf(peer *hello) clusterNode {
 	return clusterNode{cmp.Or(h.cluster(), peer.cluster), peer.from}
 }
 
-// acceptDirectory returns an error if this node or the peer has a replaced directory. theirs is nil if
-// the peer's release has no roster.
+// acceptDirectory returns an error if this node or the peer has a replaced directory.
 func (h *Host) acceptDirectory(peer hello, theirs *roster) (greeting, error) {
 	own, n := h.roster.current.Load(), h.nodeOf(&peer)
-	g := greeting{hello: peer, entry: own.joined[n]}
-	if theirs != nil {
-		g.directory = theirs.id
-	}
-	return g, cmp.Or(h.Refusal(), own.check(n, theirs))
+	return greeting{hello: peer, directory: theirs.id, entry: own.joined[n]}, cmp.Or(h.Refusal(), own.check(n, theirs))
 }
 
 // checkDirectories returns an error if either end's directory has been refused since a greeting.
@@ -124,9 +118,6 @@ func (h *Host) encodedRoster() []byte {
 
 // greetRoster is the caller's side of the first exchange on a connection.
 func (h *Host) greetRoster(c *conn, answer hello) (greeting, error) {
-	if !answer.acceptsRoster {
-		return h.acceptDirectory(answer, nil)
-	}
 	body, err := c.roundTrip(frameRoster, h.encodedRoster())
 	if err != nil {
 		return greeting{}, err
@@ -174,8 +165,7 @@ func (s *session) refresh(ctx context.Context) {
 	}
 }
 
-// exchangeRosters returns the peer's roster, or nil if its release has none. It ends the session if
-// the directory of either node is refused.
+// exchangeRosters returns the peer's roster. It ends the session if the directory of either node is refused.
 func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err error) {
 	h, control := s.host, s.conns[classControl]
 	own, stamped := h.roster.current.Load(), h.ownStamp().count
@@ -183,18 +173,16 @@ func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err erro
 		control.close()
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
-	if s.acceptsRoster {
-		body, err := control.request(ctx, frameRoster, h.encodedRoster(), nil)
-		if err != nil {
-			return nil, err
-		}
-		defer h.pool.Put(body)
-		if theirs, err = h.receiveRoster(&s.hello, body, false); isRefusal(err) {
-			control.close()
-		}
-		if err != nil {
-			return nil, err
-		}
+	body, err := control.request(ctx, frameRoster, h.encodedRoster(), nil)
+	if err != nil {
+		return nil, err
+	}
+	defer h.pool.Put(body)
+	if theirs, err = h.receiveRoster(&s.hello, body, false); isRefusal(err) {
+		control.close()
+	}
+	if err != nil {
+		return nil, err
 	}
 	s.shared.Store(own)
 	s.stamped.Store(stamped)

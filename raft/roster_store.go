@@ -115,7 +115,7 @@ func (s *rosterStore) advance(state directoryState) error {
 }
 
 // admit makes this node's directory a member, because the metadata group has admitted it at index.
-// The leader has made the directory's entry already, unless its release has no roster.
+// If the roster does not name the directory yet, it gets an entry for that admission.
 func (s *rosterStore) admit(term, index uint64) error {
 	self := s.self()
 	err := s.change(func(r *roster) *roster {

@@ -220,34 +220,16 @@ func TestEntriesWaitUntilTheRosterIsStored(t *testing.T) {
 	})
 }
 
-func TestEarlierReleaseCannotSpeakForAReplacedNode(t *testing.T) {
-	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
-		c.replace(c.nodes[2])
-		c.down(c.nodes[1:]...)
-		time.Sleep(time.Second)
-		greet := func(from NodeID) error {
-			_, err := newConn(c.dialSilently(t), &buffers{}).greet(hello{from: from, to: 1, incarnation: 77})
-			return err
-		}
-		if err := greet(2); err != nil {
-			t.Errorf("a founder: %v", err)
-		}
-		if err := greet(3); err == nil || !strings.Contains(err.Error(), "its machine was replaced") {
-			t.Errorf("the replaced node: %v", err)
-		}
-	})
-}
-
 // A copy of the cluster may have replaced nodes that are alive in the original.
 func TestRosterOfACopyIsIgnored(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
 		time.Sleep(time.Second)
 		link := newConn(c.dialSilently(t), &buffers{})
-		if _, err := link.greet(hello{from: 2, to: 1, incarnation: 77, offersRoster: true}); err != nil {
+		if _, err := link.greet(hello{from: 2, to: 1, incarnation: 77, mark: markCall}); err != nil {
 			t.Fatal(err)
 		}
 		copied := c.nodes[1].host.roster.current.Load().withEntries(rosterEntries{{node: 1}: {index: 5, id: 6}})
-		if err := link.write(frameRoster, 0, wire.Append(nil, copied), nil); err != nil {
+		if err := link.write(frameRoster, 0, wire.Append(nil, &rosterFrame{roster: copied}), nil); err != nil {
 			t.Fatal(err)
 		}
 		_, err := link.answer(frameRoster)
@@ -271,7 +253,7 @@ func openTestRoster(t *testing.T) *rosterStore {
 	return s
 }
 
-func TestAdmissionByALeaderWithoutARoster(t *testing.T) {
+func TestAdmissionMakesAMissingEntry(t *testing.T) {
 	for index, want := range map[uint64]error{4: ErrReplaced, 5: ErrReplaced, 6: nil} {
 		h := &Host{roster: openTestRoster(t)}
 		if err := h.mergeRoster(rosterEntries{{node: 1}: {index: 5, id: 2}}); err != nil {
@@ -314,7 +296,7 @@ func TestRosterHasALimit(t *testing.T) {
 	for node := range NodeID(most) {
 		entries[clusterNode{node: node}] = rosterEntry{index: 1, id: 1}
 	}
-	theirs, err := decodeRoster(wire.Append(nil, &roster{joined: entries}))
+	theirs, err := decodeRoster(wire.Append(nil, &rosterFrame{roster: &roster{joined: entries}}))
 	if err = errors.Join(err, h.mergeRoster(theirs.joined)); err != nil {
 		t.Errorf("at the limit: %v", err)
 	}

@@ -121,7 +121,7 @@ func (h *Host) status() nodeStatus {
 }
 
 // Fields implements wire.Message: one byte. The lowest bit is draining, the highest is withdrawn, and
-// the others are the space. Earlier releases read a withdrawn node as one without space.
+// the others are the space.
 func (s *nodeStatus) Fields(f *wire.Fields) {
 	const draining, withdrawn = 0x01, 0x80
 	v := byte(s.space) << 1

@@ -41,12 +41,6 @@ func (s stamp) covers(earlier stamp) bool {
 	return true
 }
 
-// same reports whether two stamps are equal, apart from their past. Release 0.5 passes stamps on without it.
-func (s stamp) same(other stamp) bool {
-	other.past = s.past
-	return s == other
-}
-
 // forks reports whether two stamps come from different copies of one directory, which have both gone on.
 func (s stamp) forks(other stamp) bool {
 	s, other = s.lastConfirmed(), other.lastConfirmed()

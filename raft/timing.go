@@ -65,6 +65,7 @@ const never = 100_000 * time.Hour
 func (t Timing) config(metadata bool) *hraft.Config {
 	c := hraft.DefaultConfig()
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = never, never, never // see heartbeats
+	c.PreVoteDisabled = true                                                          // see campaign.preVote
 	c.CommitTimeout = t.Commit
 	c.MaxAppendEntries = maxAppendEntries
 	c.BatchApplyCh = true

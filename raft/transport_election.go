@@ -22,17 +22,6 @@ func (t *groupTransport) RequestVote(id hraft.ServerID, _ hraft.ServerAddress, r
 	return err
 }
 
-// RequestPreVote asks a node whether it would vote for this one (hraft.WithPreVote).
-func (t *groupTransport) RequestPreVote(id hraft.ServerID, _ hraft.ServerAddress, req *hraft.RequestPreVoteRequest,
-	resp *hraft.RequestPreVoteResponse,
-) error {
-	v := vote{term: req.Term, lastIndex: req.LastLogIndex, lastTerm: req.LastLogTerm}
-	node := parseNode(string(id))
-	answer, err := t.elect(node, framePreVote, v)
-	*resp = hraft.RequestPreVoteResponse{RPCHeader: rpcHeader(node), Term: answer.term, Granted: answer.transfer}
-	return err
-}
-
 // TimeoutNow makes a node start an election at once. It is the last step of a leadership transfer.
 func (t *groupTransport) TimeoutNow(id hraft.ServerID, _ hraft.ServerAddress, _ *hraft.TimeoutNowRequest,
 	resp *hraft.TimeoutNowResponse,

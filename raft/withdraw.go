@@ -9,9 +9,10 @@ func (h *Host) Withdraw(withdrawn bool) {
 	h.weighObjections()
 }
 
-// DeclineLeaderships keeps peers of releases up to 0.4 from handing leaderships to this node. Later releases
-// know the reason, and decide by themselves.
-func (h *Host) DeclineLeaderships(declines bool) { h.declines.Store(declines) }
+// DeclineLeaderships does nothing.
+//
+// Deprecated: the other nodes know why this one should not lead, and decide by themselves.
+func (h *Host) DeclineLeaderships(bool) {}
 
 // Stalled reports whether a write of any replica has been under way for more than five seconds.
 func (h *Host) Stalled() bool {
