@@ -4,11 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
-	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/internal/amqpserver"
 	"balsa/server/network"
@@ -55,10 +52,7 @@ func (s *Server) amqpConfig() amqpserver.Config {
 	clients := newPerCaller(func(caller access.Caller) *amqpserver.Client {
 		own := s.Client(caller)
 		caller.Routed = s.config.Authorize
-		return &amqpserver.Client{
-			Send: own.Request, Broker: func(node raft.NodeID) kmsg.Requestor { return own.Broker(int(node)) },
-			Queues: queue.New(own), Routed: queue.New(s.Client(caller)),
-		}
+		return &amqpserver.Client{Send: own.Request, Queues: queue.New(own), Routed: queue.New(s.Client(caller))}
 	})
 	var rights access.Cache
 	return amqpserver.Config{

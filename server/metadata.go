@@ -85,7 +85,7 @@ func (s *Server) registration() (cluster.Broker, error) {
 	b := cluster.Broker{
 		ID: s.node, Host: first.Host, Port: first.Port, PeerAddress: s.config.PeerAddress(), Rack: s.config.Rack,
 	}
-	if len(endpoints) > 1 || first.Name != cluster.ClientListener { // brokers of the first release know only that one
+	if len(endpoints) > 1 || first.Name != cluster.ClientListener { // that one alone needs no security.version
 		b.Endpoints = endpoints
 	}
 	if _, err := rand.Read(b.Incarnation[:]); err != nil {

@@ -45,7 +45,7 @@ func TestQueueRules(t *testing.T) {
 		"compacted dead letters": queueNode.compactedDeadLetters, "receipt before a reset": queueNode.receiptBeforeAReset,
 		"full message": queueNode.fullMessage, "limit in flight": queueNode.limitInFlight, "visibility of zero": queueNode.visibilityOfZero,
 		"forged origin": queueNode.forgedOrigin, "over limit": queueNode.overLimit, "too many to count": queueNode.tooManyToCount,
-		"scattered receipts": queueNode.scatteredReceipts, "brokers that check no deliveries": queueNode.uncheckedDeliveries,
+		"scattered receipts": queueNode.scatteredReceipts,
 	} {
 		t.Run(name, func(t *testing.T) { test(queueNode{t, s, queues}) })
 	}
@@ -287,22 +287,5 @@ func (n queueNode) scatteredReceipts() {
 	}
 	for _, err := range n.queues.Acknowledge(n.Context(), receipts...) {
 		n.Fatal(err)
-	}
-}
-
-// Beside brokers of an earlier release, only the calls for a standard queue share a member.
-func (n queueNode) uncheckedDeliveries() {
-	queues := uncheckedQueues{&sqsQueues{Pool: queue.NewPool(n.queues)}}
-	for name, want := range map[string]int{"unchecked": 1, "unchecked.fifo": 2} {
-		n.create(queue.Spec{Name: name, NoDeadLetters: true}, "a", "b")
-		members := map[string]bool{}
-		for range 2 {
-			messages, err := queues.Receive(n.Context(), name, queue.ReceiveOptions{Wait: time.Minute})
-			n.must(err)
-			members[messages[0].Receipt.Member] = true
-		}
-		if len(members) != want {
-			n.Errorf("%s: %d members, want %d", name, len(members), want)
-		}
 	}
 }

@@ -37,13 +37,7 @@ func (s *Server) openSQS() error {
 	callers := newPerCaller(func(caller access.Caller) *sqsQueues {
 		return &sqsQueues{Pool: queue.NewPool(queue.New(s.Client(caller))), caller: caller, names: names}
 	})
-	queues := func(caller access.Caller) sqs.Queues {
-		q := callers.of(anyHost(caller, s.config.Authorize))
-		if !s.Image().ChecksDeliveries() {
-			return uncheckedQueues{q}
-		}
-		return q
-	}
+	queues := func(caller access.Caller) sqs.Queues { return callers.of(anyHost(caller, s.config.Authorize)) }
 	c := sqs.Config{
 		Queues:        queues,
 		Topic:         topics.find,
@@ -142,9 +136,7 @@ func anyHost(caller access.Caller, authorize bool) access.Caller {
 }
 
 // Package sqs looks for these methods beyond sqs.Queues.
-var _, _ interface {
-	extension.QueueDescriber[queue.Stored]
-} = (*sqsQueues)(nil), uncheckedQueues{}
+var _ extension.QueueDescriber[queue.Stored] = (*sqsQueues)(nil)
 
 // sqsQueues implements sqs.Queues for a caller. All methods but Names are those of the Pool.
 type sqsQueues struct {
@@ -155,17 +147,3 @@ type sqsQueues struct {
 
 // Names returns the queues that the caller may describe, from this node's metadata.
 func (q *sqsQueues) Names(context.Context) ([]string, error) { return q.names.of(q.caller), nil }
-
-// uncheckedQueues replaces sqsQueues while brokers of an earlier release may be in the cluster.
-// Those do not check which delivery a receipt is of.
-type uncheckedQueues struct{ *sqsQueues }
-
-// Receive makes each call for a FIFO queue a member of its own. Otherwise a slow worker could
-// delete a message that another one has received since, and the group's next message would come too
-// early.
-func (q uncheckedQueues) Receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error) {
-	if sqs.IsFifo(name) {
-		return q.Queues.Receive(ctx, name, o)
-	}
-	return q.Pool.Receive(ctx, name, o)
-}

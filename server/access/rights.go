@@ -33,7 +33,7 @@ func (c *Caller) Fields(f *wire.Fields) {
 	f.Str(&c.Host)
 	f.Str(&c.Listener)
 	f.Str(&c.ClientID)
-	f.Bits(&c.Token, &c.Routed) // earlier releases ignore Routed, and check the ACLs
+	f.Bits(&c.Token, &c.Routed)
 }
 
 // Rights decides which operations a caller may run in one request. Nil Rights allow everything. Not

@@ -72,7 +72,9 @@ func TestRegistrationNeedsTheFinalizedFeatures(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		req.Features = nil // as the first release
+		req.Features = slices.DeleteFunc(req.Features, func(f kmsg.BrokerRegistrationRequestFeature) bool {
+			return f.Name == FeatureStreams || f.Name == FeatureSecurity || f.Name == FeatureQueue
+		})
 		return w.do(req).(*kmsg.BrokerRegistrationResponse).ErrorCode
 	}
 	if code := register(); code != kerr.UnsupportedVersion.Code {

@@ -172,8 +172,7 @@ func Served(key int16) bool {
 	return ServedWithSecurity(key)
 }
 
-// ServedWithSecurity reports whether requests with this API key are about security. Controllers of
-// the first release do not serve them.
+// ServedWithSecurity reports whether requests with this API key are about security.
 func ServedWithSecurity(key int16) bool {
 	switch kmsg.Key(key) {
 	case kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterUserSCRAMCredentials,

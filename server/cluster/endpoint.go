@@ -48,8 +48,8 @@ func (img *Image) ForListener(name string) *Image {
 	for _, b := range img.Brokers {
 		several = several || len(b.Endpoints) > 0
 	}
-	// A broker that names no endpoints has just the listener that all brokers have by default. While
-	// there are brokers of the first release, nobody names any.
+	// A broker that names no endpoints has just the listener that all brokers have by default. Below
+	// security.version 1, nobody names any.
 	if name == "" || !several && (name == ClientListener || img.Feature(FeatureSecurity) < 1) {
 		return img
 	}

@@ -29,9 +29,9 @@ const (
 	FeatureSecurity = "security.version"
 	// FeatureQueue is queue.version, which only balsa has. It allows the configs that name it as
 	// their ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A
-	// request that sets one raises it, if all brokers support it. At level 2 they also check
-	// protocol.TagDelivery, and can read share.Run.FirstSecond. For later levels see JobsLevel,
-	// PauseLevel, RoutingLevel, queueing.MarksLevel and queueing.SourcesLevel.
+	// request that sets one raises it, if all brokers support it. At level 2 they can also read
+	// share.Run.FirstSecond. For later levels see JobsLevel, PauseLevel, RoutingLevel,
+	// queueing.MarksLevel and queueing.SourcesLevel.
 	FeatureQueue = "queue.version"
 	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has
 	// an archive, so partitions may have a list of archived segments. A broker with the setting
@@ -79,8 +79,9 @@ func SupportedFeatures() []Feature {
 	}
 }
 
-// FirstReleaseFeatures returns the features of the first release. Its brokers name none when they
-// register.
+// FirstReleaseFeatures returns the features of release 0.1.
+//
+// Deprecated: each broker names its features.
 func FirstReleaseFeatures() []Feature {
 	return []Feature{
 		{FeatureGroup, 0, 1, 1},
@@ -203,6 +204,8 @@ func (img *Image) Feature(name string) int16 {
 }
 
 // ChecksDeliveries reports whether all brokers check protocol.TagDelivery.
+//
+// Deprecated: they do at every level.
 func (img *Image) ChecksDeliveries() bool { return img.Feature(FeatureQueue) >= 2 }
 
 // bootstrapFeatures returns the records with the features of a new cluster. Only a cluster that

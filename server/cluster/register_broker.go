@@ -18,8 +18,7 @@ const (
 	ClientListener = "PLAINTEXT"
 	PeerListener   = "PEER"
 
-	// endpointPrefix precedes the names of a broker's listeners if there are several. Controllers of
-	// the first release ignore them.
+	// endpointPrefix precedes the names of a broker's listeners if there are several.
 	endpointPrefix = "ENDPOINT."
 )
 
@@ -66,12 +65,9 @@ func RegistrationRequest(b Broker, clusterID string) (*kmsg.BrokerRegistrationRe
 // supportsFinalized reports whether a broker that wants to register supports the features of the
 // cluster. It could not read the records of the others.
 func supportsFinalized(img *Image, req *kmsg.BrokerRegistrationRequest) bool {
-	features := FirstReleaseFeatures()
-	if len(req.Features) > 0 {
-		features = nil
-		for _, f := range req.Features {
-			features = append(features, Feature{Name: f.Name, Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion})
-		}
+	var features []Feature
+	for _, f := range req.Features {
+		features = append(features, Feature{Name: f.Name, Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion})
 	}
 	for _, f := range SupportedFeatures() {
 		if level := img.Feature(f.Name); level > 0 && Unsupported(features, f.Name, level) != "" {

@@ -3,10 +3,10 @@
 // also keeps this node registered.
 //
 // If the leader goes away, a request is tried again. A request that changes topics, configs,
-// quotas, users or ACLs takes effect at most once, unless the leader runs an older release. As in
-// Kafka, the leader may die after it has committed the first attempt, and then the second one sees
-// that change and fails, for example with TOPIC_ALREADY_EXISTS. But if this node made the first
-// attempt as leader, the client gets the answer to that one.
+// quotas, users or ACLs takes effect at most once. As in Kafka, the leader may die after it has
+// committed the first attempt, and then the second one sees that change and fails, for example with
+// TOPIC_ALREADY_EXISTS. But if this node made the first attempt as leader, the client gets the answer
+// to that one.
 package controller
 
 import (

@@ -15,6 +15,7 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/peer"
 )
 
 // fakeCluster has several Controllers and a simulated metadata group. The group has one sequence of
@@ -30,7 +31,7 @@ type fakeCluster struct {
 	delivered []int // the number of delivered entries, by node
 	held      map[raft.NodeID]bool
 	hung      map[raft.NodeID]bool // calls to these nodes get no answer
-	old       map[raft.NodeID]bool // these nodes run the first release
+	old       map[raft.NodeID]bool // these nodes support only fewFeatures
 	proposals int
 	// onPropose decides about a proposal, if it is set. It returns the result of Propose and
 	// whether the entry is committed. It is called without the lock.
@@ -131,6 +132,12 @@ func (f *fakeCluster) elect(id raft.NodeID) {
 	}
 }
 
+// fewFeatures are those of a broker that supports none of balsa's own.
+var fewFeatures = featureList{
+	{Name: cluster.FeatureGroup, Max: 1}, {Name: cluster.FeatureMetadata, Min: 7, Max: 30},
+	{Name: cluster.FeatureShare, Max: 1}, {Name: cluster.FeatureTransaction, Max: 2},
+}
+
 func (f *fakeCluster) call(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
 	if service != Service && service != FeaturesService {
 		return nil, fmt.Errorf("service %d", service)
@@ -143,12 +150,10 @@ func (f *fakeCluster) call(ctx context.Context, to raft.NodeID, service uint8, p
 		return nil, ctx.Err()
 	}
 	switch {
-	case service == Service && old && payload[0] != forwardVersion:
-		return nil, &raft.RemoteError{Text: "malformed controller message"}
 	case service == Service:
 		return f.node(to).Serve(ctx, 0, payload)
 	case old:
-		return nil, &raft.RemoteError{Text: "no such service"}
+		return peer.Encode(&fewFeatures), nil
 	}
 	return ServeFeatures(ctx, 0, payload)
 }

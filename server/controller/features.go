@@ -87,9 +87,6 @@ func (c *Controller) findOld(ctx context.Context, brokers map[raft.NodeID]cluste
 // askFeatures returns a broker if it does not support the raised features, and nil if it does.
 func (c *Controller) askFeatures(ctx context.Context, broker raft.NodeID, raised []cluster.FeatureSet) *cluster.OldBroker {
 	features, err := peer.Call(ctx, c.peers, broker, featuresService, peer.Empty{})
-	if old := (*raft.RemoteError)(nil); errors.As(err, &old) {
-		features, err = cluster.FirstReleaseFeatures(), nil // that release has no such service
-	}
 	for _, f := range raised {
 		reason := cluster.Unsupported(features, f.Name, f.Level)
 		if err != nil {
@@ -100,18 +97,6 @@ func (c *Controller) askFeatures(ctx context.Context, broker raft.NodeID, raised
 		}
 	}
 	return nil
-}
-
-// refuseOld answers a request for a leader of an earlier release, which does not serve it.
-func (c *Controller) refuseOld(ctx context.Context, leader raft.NodeID, req inquiry) (answer, error) {
-	old := c.askFeatures(ctx, leader, []cluster.FeatureSet{{Name: cluster.FeatureSecurity, Level: 1}})
-	if old == nil {
-		return answer{}, errNoLeader // it has been upgraded meanwhile
-	}
-	return c.decide(ctx, identity{}, func(img *cluster.Image) (cluster.Decision, error) {
-		d, err := c.Decider.DecideFor(img, req.Request, req.by, old)
-		return cluster.Decision{Response: d.Response}, err
-	})
 }
 
 // ServeFeatures returns the features of this release, as a handler for raft.Host.Handle.

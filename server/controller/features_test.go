@@ -16,6 +16,7 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/peer"
+	"balsa/server/peer/peertest"
 )
 
 // In the middle of a rolling upgrade some brokers cannot read the records of a new feature. It is
@@ -107,10 +108,6 @@ func TestSecurityComesByItself(t *testing.T) {
 				t.Errorf("through node %d: %q", through+1, message)
 			}
 		}
-		f.elect(3)
-		if message := create(1, "User:a"); message != fmt.Sprintf(want, 3) {
-			t.Errorf("with an old leader: %q", message)
-		}
 		if f.proposals != before || image().Feature(cluster.FeatureSecurity) != 0 {
 			t.Fatal("something was written although broker 3 could not read it")
 		}
@@ -125,7 +122,7 @@ func TestSecurityComesByItself(t *testing.T) {
 	})
 }
 
-// TestOldBrokerRegistersMeanwhile: a broker of the first release registers after the others were
+// TestOldBrokerRegistersMeanwhile: a broker without a feature registers after the others were
 // asked. The new records must not reach it.
 func TestOldBrokerRegistersMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -139,7 +136,7 @@ func TestOldBrokerRegistersMeanwhile(t *testing.T) {
 		joined := false
 		call := func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
 			if to == 3 {
-				return nil, &raft.RemoteError{Text: "no such service"}
+				return peer.Encode(&fewFeatures), nil
 			}
 			if !joined {
 				joined = true
@@ -147,7 +144,6 @@ func TestOldBrokerRegistersMeanwhile(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				req.Features = nil // as the first release
 				if resp, err := leader.Do(ctx, req); err != nil || resp.(*kmsg.BrokerRegistrationResponse).ErrorCode != 0 {
 					t.Fatal(resp, err)
 				}
@@ -165,8 +161,8 @@ func TestOldBrokerRegistersMeanwhile(t *testing.T) {
 	})
 }
 
-// TestListenersAfterAnUpgrade: several listeners cannot be registered while there is a broker of the
-// first release. They are once it has been upgraded.
+// TestListenersAfterAnUpgrade: several listeners cannot be registered while a broker lacks
+// security.version. They are once it has been upgraded.
 func TestListenersAfterAnUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 2)
@@ -211,6 +207,22 @@ func TestListenersAfterAnUpgrade(t *testing.T) {
 		time.Sleep(endpointsInterval)
 		if !slices.Equal(registered(), want) {
 			t.Errorf("after the upgrade: %v", registered())
+		}
+	})
+}
+
+// A starting broker offers no services. That says nothing about its features.
+func TestStartingBrokerIsNotTakenForAnOldOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := serving(t, 1).node(1)
+		var network peertest.Network
+		network.Node(2)
+		leader.peers = network.Node(1)
+		for _, feature := range []string{cluster.FeatureShare, cluster.FeatureQueue} {
+			old := leader.askFeatures(t.Context(), 2, []cluster.FeatureSet{{Name: feature, Level: 1}})
+			if old == nil || !strings.HasPrefix(old.Reason, "does not answer") {
+				t.Errorf("%s: %+v", feature, old)
+			}
 		}
 	})
 }

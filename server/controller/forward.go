@@ -29,13 +29,9 @@ type forwarded struct {
 }
 
 const (
-	forwardVersion = 1 // of both messages
-	// principalVersion is the version of requests with a principal. The first release serves none of
-	// them.
-	principalVersion = 2
-	// identityVersion is the version of requests with a principal and an identity. If a leader
-	// cannot read it, it gets the request again without the identity.
-	identityVersion = 3
+	forwardVersion   = 1 // of both messages
+	principalVersion = 2 // of requests with a principal
+	identityVersion  = 3 // of requests with a principal and an identity
 )
 
 // Fields implements peer.Message.
@@ -128,15 +124,6 @@ func (c *Controller) forward(ctx context.Context, leader raft.NodeID, changed <-
 		left = max(time.Until(deadline), 0)
 	}
 	a, err := peer.Call(ctx, c.peers, leader, forwardService, forwarded{uint32(left.Milliseconds()), req})
-	var failed *raft.RemoteError
-	// An earlier release cannot read an identity. A starting broker can, but has no service yet.
-	if errors.As(err, &failed) && req.id != 0 && !errors.Is(err, peer.ErrNoService) {
-		req.identity = identity{}
-		return c.forward(ctx, leader, changed, req)
-	}
-	if failed != nil && cluster.ServedWithSecurity(req.Key()) {
-		return c.refuseOld(ctx, leader, req)
-	}
 	if err != nil {
 		return answer{}, fmt.Errorf("%w: %w", errForwarded, err)
 	}

@@ -78,14 +78,6 @@ func TestRequestTakesEffectOnce(t *testing.T) {
 	}
 }
 
-func TestOldLeaderGetsNoIdentity(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := serving(t, 2)
-		f.old[1] = true
-		mustDo(t, f.node(2), createTopic("t"))
-	})
-}
-
 func TestDeposedLeaderAnswersNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 2)

@@ -14,7 +14,7 @@ import (
 	"balsa/server/peer"
 )
 
-func TestOldBroker(t *testing.T) {
+func TestBrokerThatIsStillStarting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBrokers(t)
 		b.network.Node(2) // without the service

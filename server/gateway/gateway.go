@@ -73,10 +73,9 @@ func New(c Config) *Gateway {
 	return g
 }
 
-// ErrOldBroker means that a broker runs an earlier release, which answers no requests of front ends
-// on other brokers. A broker that is starting looks the same, so the gateway first waits a few
-// seconds.
-var ErrOldBroker = errors.New("it is still starting, or runs an earlier release of balsa, which answers only clients that connect to it: wait, or upgrade it")
+// ErrOldBroker means that a broker does not answer the front ends of other brokers yet, because it is
+// still starting. The gateway first waits a few seconds. The request has had no effect.
+var ErrOldBroker = errors.New("it is still starting: try again")
 
 // ErrUntrusted means that a broker answers no requests on behalf of users, because it enforces ACLs
 // and the other brokers do not prove who they are.

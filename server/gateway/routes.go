@@ -42,7 +42,7 @@ func lastVersion(request kmsg.Request) int16 {
 		if len(req.Topics) == 0 || req.Topics[0].TopicID == noID {
 			return 5
 		}
-	// Brokers of earlier releases refuse the later versions of these, which front ends do not need.
+	// The later versions of these add or replace fields that callers do not expect.
 	case *kmsg.ApiVersionsRequest:
 		return 4
 	case *kmsg.DeleteGroupsRequest:

@@ -47,16 +47,7 @@ func (b *Broker) createWithinLogin(
 	if req.MaxLifetimeMillis <= 0 || req.MaxLifetimeMillis > left {
 		req.MaxLifetimeMillis = left
 	}
-	resp, err := controlTokens[*kmsg.CreateDelegationTokenResponse](ctx, b, r.Caller, req)
-	if err != nil || resp.ExpiryTimestamp != cluster.Never {
-		return resp, err
-	}
-	// A controller of an earlier release gives no key an end. Nobody gets the secret of this one, so
-	// it does no harm if it stays.
-	remove := kmsg.NewPtrExpireDelegationTokenRequest()
-	remove.Version, remove.HMAC, remove.ExpiryPeriodMillis = 1, []byte(resp.TokenID), -1
-	_, _ = controlTokens[*kmsg.ExpireDelegationTokenResponse](ctx, b, r.Caller, remove)
-	return nil, kerr.DelegationTokenRequestNotAllowed
+	return controlTokens[*kmsg.CreateDelegationTokenResponse](ctx, b, r.Caller, req)
 }
 
 // createDelegationToken answers CreateDelegationToken.

@@ -3,7 +3,6 @@ package handler
 import (
 	"errors"
 	"reflect"
-	"strings"
 	"testing"
 	"time"
 
@@ -145,29 +144,23 @@ func TestKeysOfOthers(t *testing.T) {
 	}
 }
 
-// A controller of an earlier release gives no access key an end. A client whose login has one must
-// not get such a key, and neither may a client whose certificate has ended.
+// The key of a client whose login has an end ends before it. A client whose certificate has ended gets none.
 func TestNoEndlessKeyForALoginThatEnds(t *testing.T) {
-	for left, want := range map[time.Duration]string{time.Hour: "create, remove key", -time.Hour: ""} {
+	for _, left := range []time.Duration{time.Hour, -time.Hour} {
 		w := newWorld(t)
-		var asked []string
+		var lifetime time.Duration
 		w.control = func(req kmsg.Request) (kmsg.Response, error) {
-			if remove, ok := req.(*kmsg.ExpireDelegationTokenRequest); ok {
-				asked = append(asked, "remove "+string(remove.HMAC))
-				return req.ResponseKind(), nil
-			}
-			asked = append(asked, "create")
-			return &kmsg.CreateDelegationTokenResponse{
-				Version: 3, TokenID: "key", HMAC: []byte("secret"), ExpiryTimestamp: cluster.Never,
-			}, nil
+			lifetime = time.Duration(req.(*kmsg.CreateDelegationTokenRequest).MaxLifetimeMillis) * time.Millisecond
+			return &kmsg.CreateDelegationTokenResponse{Version: 3, TokenID: "key", HMAC: []byte("secret")}, nil
 		}
 		w.session = w.dispatcher.Open(Connection{Principal: alice.Principal, Expires: time.Now().Add(left)})
 		req := kmsg.NewPtrCreateDelegationTokenRequest()
 		req.Version = 3
 		req.UnknownTags.Set(protocol.TagAccessKey, nil)
 		resp := ask[*kmsg.CreateDelegationTokenResponse](w, req)
-		if got := strings.Join(asked, ", "); resp.ErrorCode == 0 || len(resp.HMAC) > 0 || got != want {
-			t.Errorf("%v left: %+v after %q, want a refusal after %q", left, resp, got, want)
+		given := resp.ErrorCode == 0 || len(resp.HMAC) > 0
+		if given != (left > 0) || given && (lifetime <= 0 || lifetime >= left) {
+			t.Errorf("%v left: %+v with a lifetime of %v", left, resp, lifetime)
 		}
 	}
 }

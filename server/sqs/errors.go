@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -40,8 +39,9 @@ func refusal(err error) *wire.Error {
 	}
 	var code *kerr.Error
 	errors.As(err, &code)
-	if isOldBroker(err, code) {
-		return wire.ServiceUnavailable.With("Some brokers run an earlier release, which cannot store this. Upgrade them, and try again: %v", err)
+	if code == kerr.UnsupportedVersion {
+		return wire.ServiceUnavailable.With("This needs a higher feature level, which rises only while all brokers "+
+			"are up and upgraded. Try again then: %v", err)
 	}
 	if code == kerr.PolicyViolation && bounds.IsRefusal(err.Error()) || queueing.IsFull(err) {
 		return wire.OverLimit.With("%v", err)
@@ -60,13 +60,6 @@ func refusal(err error) *wire.Error {
 		return wire.ServiceUnavailable.With("The cluster cannot answer now, try again: %v", err)
 	}
 	return wire.InternalError.With("%v", err)
-}
-
-// isOldBroker says whether a broker of an earlier release has refused the configs of a queue, while the
-// cluster is upgraded. As controller such a broker does not know their names, which clients of SQS
-// cannot choose.
-func isOldBroker(err error, code *kerr.Error) bool {
-	return code == kerr.UnsupportedVersion || code == kerr.InvalidConfig && strings.Contains(err.Error(), "config name")
 }
 
 func noQueue(name string) *wire.Error {

@@ -129,7 +129,6 @@ func TestErrorsOfTheCluster(t *testing.T) {
 		{kerr.MessageTooLarge, "InvalidParameterValueException", 400},
 		{&queue.LeaderError{Topic: "q"}, "ServiceUnavailable", 503}, // SDKs try again
 		{fmt.Errorf("create: %w", kerr.UnsupportedVersion), "ServiceUnavailable", 503},
-		{fmt.Errorf("create: %w: Unknown topic config name: %s", kerr.InvalidConfig, ConfigExtras), "ServiceUnavailable", 503},
 		{fmt.Errorf("create: %w: it is too large", kerr.InvalidConfig), "InvalidParameterValueException", 400},
 		{context.DeadlineExceeded, "ServiceUnavailable", 503},
 		{errors.New("connection reset"), "ServiceUnavailable", 503},

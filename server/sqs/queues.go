@@ -103,13 +103,11 @@ func (c *call) create(ctx context.Context, r *wire.CreateQueueRequest, wanted ch
 		Name: r.QueueName, NoDeadLetters: true, Configs: all.Topic, GroupConfigs: all.Group,
 		IfNotExists: exists, OnlyFinish: exists,
 	}
-	// As in SQS, a standard queue is fair. If brokers of an earlier release do not allow that, it does
-	// without.
+	// As in SQS, a standard queue is fair. If the feature level cannot rise for that, it does without.
 	if _, chosen := all.Group[keylimit.ConfigFair]; !chosen && !all.fifo {
 		fair := spec
 		fair.Fair = true
-		_, err := c.queues.Create(ctx, fair)
-		if code, _ := errors.AsType[*kerr.Error](err); !isOldBroker(err, code) {
+		if _, err := c.queues.Create(ctx, fair); !errors.Is(err, kerr.UnsupportedVersion) {
 			return err
 		}
 	}

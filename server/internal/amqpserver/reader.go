@@ -110,7 +110,7 @@ func (r *reader) open(image *cluster.Image, to push.Consumer) *amqp.Error {
 			group := r.queue.Topic()
 			r.sessions = append(r.sessions, c.server.Push.Open(push.SessionConfig{
 				Topic: t, Partition: int32(partition), Group: group, Consumer: to, Mutex: &c.mu, Kind: r.kind,
-				Queues: c.client.Queues, Broker: c.client.Broker,
+				Queues: c.client.Queues,
 				Profile: push.Profile{
 					Caller: c.caller, Name: cmp.Or(c.name, c.product, c.caller.ClientID), Priority: r.priority,
 					Successor: image.Routing.Queue(group).SingleActive(),

@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/internal/amqp"
 	"balsa/internal/distinct"
 	"balsa/internal/netio"
@@ -71,7 +69,6 @@ type Contact interface {
 // Client reaches the cluster with the rights and quotas of one caller.
 type Client struct {
 	Send   routing.Send
-	Broker func(raft.NodeID) kmsg.Requestor
 	Queues *queue.Queues
 	Routed *queue.Queues // with access.Caller.Routed
 }

@@ -52,8 +52,7 @@ type joinAnswer struct {
 	ClusterID  string                 `json:"cluster_id"`
 	Registered bool                   `json:"registered"` // now or in the past: either way it may have voted
 	Peers      map[raft.NodeID]string `json:"peers"`      // addresses of the brokers' peer listeners
-	// Led says that the cluster's metadata has a leader. It is only sent in answer to Ask, and not
-	// by earlier releases.
+	// Led says that the cluster's metadata has a leader. It is only sent in answer to Ask.
 	Led bool `json:"led,omitempty"`
 	// Starting says that the broker has no metadata yet. It has only noted the address of the caller.
 	Starting bool `json:"starting,omitempty"`

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol/queue"
 	"balsa/raft"
@@ -63,9 +62,8 @@ type SessionConfig struct {
 	// Mutex guards the session. The caller of each of its methods holds it, unless their comment says
 	// otherwise.
 	Mutex sync.Locker
-	// Queues and Broker reach the cluster as Profile.Caller.
+	// Queues reaches the cluster as Profile.Caller.
 	Queues *queue.Queues
-	Broker func(raft.NodeID) kmsg.Requestor
 }
 
 // Session connects a consumer to the leader of one partition, and follows it through failovers.
@@ -74,7 +72,6 @@ type Session struct {
 	service *Service
 	member  string
 	place   atomic.Pointer[place] // nil: it is not attached
-	kicked  chan struct{}         // capacity 1: ends a pause of run
 
 	// Guarded by Mutex:
 	epoch     uint64
@@ -93,7 +90,7 @@ type Session struct {
 	ended     bool
 	acks      acks
 	calls     context.Context    // of the present attachment
-	interrupt context.CancelFunc // ends calls, or a poll; nil: there is neither
+	interrupt context.CancelFunc // ends calls; nil: there are none
 }
 
 // place is where a session is attached.
@@ -104,10 +101,7 @@ type place struct {
 
 // Open returns a session, which attaches in the background. The caller holds c.Mutex.
 func (s *Service) Open(c SessionConfig) *Session {
-	session := &Session{
-		SessionConfig: c, service: s, kicked: make(chan struct{}, 1),
-		member: flow.Mark(s.process.member(s.numbers.Add(1)), c.Kind),
-	}
+	session := &Session{SessionConfig: c, service: s, member: flow.Mark(s.process.member(s.numbers.Add(1)), c.Kind)}
 	s.mu.Lock()
 	s.needLease()
 	s.sessions[session.member] = session
@@ -200,11 +194,7 @@ func (s *Session) detach() {
 }
 
 func (s *Session) start() {
-	switch {
-	case s.ended:
-	case s.running:
-		notify(s.kicked)
-	default:
+	if !s.ended && !s.running {
 		s.running = true
 		go s.run()
 	}

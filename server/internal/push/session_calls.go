@@ -139,11 +139,8 @@ func (s *Session) attach() bool {
 	answer, err := s.call(s.service.life, leader.Leader, u)
 	if err != nil {
 		s.detached = true
-		if errors.Is(err, peer.ErrNoService) {
-			err = s.pollOldLeader(leader.Leader)
-		}
 		s.recover(err)
-		return err == nil
+		return false
 	}
 	s.seen = slices.Delete(s.seen, 0, len(u.attach.holding.Seen))
 	if len(answer.lost) > 0 {
@@ -161,7 +158,7 @@ func (s *Session) attach() bool {
 	return true
 }
 
-// recover handles the error of an attachment, which may be nil.
+// recover handles the error of an attachment.
 func (s *Session) recover(err error) {
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		if len(s.held) > 0 { // the group was deleted

@@ -110,7 +110,7 @@ func Ask(
 func (n *node) call(ctx context.Context, to raft.NodeID, s step) (result, error) {
 	a, err := peer.Call(ctx, n.Peers, to, stepService, message[step]{s})
 	if errors.Is(err, peer.ErrNoService) {
-		err = fmt.Errorf("node %d is starting, or runs an earlier release: wait, or upgrade it", to)
+		err = fmt.Errorf("node %d is still starting: try again", to)
 	}
 	return a.value, err
 }

@@ -33,8 +33,8 @@ func TestQueuesComplain(t *testing.T) {
 }
 
 // A broker with older metadata may not know the topic or all its partitions, nor the groups that
-// need its records. So it must not answer, and all records stay. That also holds for a caller of an
-// earlier release, which sends no basis.
+// need its records. So it must not answer, and all records stay. That also holds for a caller whose basis
+// names no version.
 func TestFloorsOfBrokersThatLag(t *testing.T) {
 	const node, other = 1, 2
 	at := func(version uint64) func() *cluster.Image {

@@ -78,7 +78,7 @@ func (a *shareAnswer) Fields(f *peer.Fields) {
 			next = r.Last + 1
 		})
 	})
-	// Only the answer to shareReport goes on, so older brokers can read the others.
+	// Only the answer to shareReport goes on.
 	if !f.Nothing(!slices.ContainsFunc(*a, func(s coordinator.ShareState) bool { return s.Report != "" })) {
 		for i := range *a {
 			f.Str(&(*a)[i].Report)

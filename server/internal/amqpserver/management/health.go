@@ -45,8 +45,7 @@ func (r *request) checkAlarms() (any, *refusal) {
 		}
 	}
 	if len(c.silent) > 0 {
-		return nil, unavailable("node %d does not answer, or runs release 0.4: see `balsa cluster status`",
-			c.silent[0])
+		return nil, unavailable("node %d does not answer: see `balsa cluster status`", c.silent[0])
 	}
 	return healthy()
 }

@@ -116,7 +116,7 @@ func (r *request) describeNodes() (rows []object, _ *refusal) {
 	}
 	c := r.takeCensus(r.allNodes(), false)
 	for _, b := range r.image.SortedBrokers() {
-		row := object{"name": nodeName(b.ID), "type": "disc", "running": r.Alive(b.ID)} // release 0.4 has no report
+		row := object{"name": nodeName(b.ID), "type": "disc", "running": r.Alive(b.ID)}
 		if n, answers := c.reports[b.ID]; answers {
 			row["running"], row["uptime"], row["disk_free_alarm"] = true, n.UptimeMillis, n.Alarm != ""
 			if n.DiskFree >= 0 {
