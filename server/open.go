@@ -192,7 +192,7 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	s.remote = remote.Serve(reach, s.manager, s.coordinator)
 	s.queueStates = queuestate.New(queuestate.Config{
 		Peers: s.peers, Resolver: s.resolver, Partitions: s.manager, Leader: reach.Leader, Alive: reach.Alive,
-		Shares: s.remote.ShareStates, Extents: s.remote.Extents.All,
+		Leaders05: queuestate.Leaders05{Shares: s.remote.ShareStates, Extents: s.remote.Extents.All},
 	})
 	return nil
 }

@@ -90,7 +90,7 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 			continue
 		}
 		if !withPolicies || asked[0] < routing.WithSources {
-			e = routing.For05(e)
+			e = routing.WithoutSources(e)
 		}
 		if _, isPolicy := e.(*routing.Policy); e == nil || isPolicy && !withPolicies {
 			continue

@@ -36,3 +36,13 @@ func (t Topology) Origin(configs map[string]string, q *Queue, s *queueing.Settin
 	}
 	return o
 }
+
+// HasImportedTTL says whether the retention.ms in a topic's configs comes from the queue's policy.
+// Release 0.4 has stored an imported time to live so, and has set retention.bytes with it.
+func (q *Queue) HasImportedTTL(configs map[string]string) bool {
+	_, declared := q.Arguments.Get(ArgMessageTTL)
+	_, altered := q.Alteration(ttlSetting)
+	given, governed := configValue(ttlSetting, q.Policy)
+	return governed && !declared && !altered && configs["retention.bytes"] == queueing.Unlimited &&
+		!Lower(ttlSetting.ValueIn(configs), given)
+}

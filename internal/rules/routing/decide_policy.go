@@ -177,3 +177,19 @@ func (p *planner) putNew(entry Entry) *amqp.Error {
 	}
 	return err
 }
+
+// WithoutSources returns an entry without the parts that need queueing.SourcesLevel, or nil. Clients of
+// release 0.5 cannot read these.
+func WithoutSources(entry Entry) Entry {
+	n := nameOf(entry)
+	entry = withName(entry, Name{VHost: n.VHost, Name: n.Name})
+	switch e := entry.(type) {
+	case *QuorumDefault:
+		return nil
+	case *Queue:
+		if len(e.Altered) > 0 || e.Spared {
+			return edited(e, func(q *Queue) { q.Altered, q.Spared = nil, false })
+		}
+	}
+	return entry
+}

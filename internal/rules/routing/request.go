@@ -37,7 +37,7 @@ func (c Change) HasPolicies() bool {
 }
 
 // HasSources says whether a change needs queueing.SourcesLevel.
-func (c Change) HasSources() bool { return For05(c.Entry) != c.Entry }
+func (c Change) HasSources() bool { return WithoutSources(c.Entry) != c.Entry }
 
 // LacksPolicies says whether the result of an operation on a policy comes from a release without them.
 // Such a broker cannot decode the request, as the first node or as the controller.

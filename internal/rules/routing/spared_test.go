@@ -28,7 +28,7 @@ func TestSparedQueue(t *testing.T) {
 		if err := wire.Decode(wire.Append(nil, w.Queue("q")), read); err != nil || !read.Spared {
 			t.Fatalf("got %+v, %v", read, err)
 		}
-		if For05(read).(*Queue).Spared {
+		if WithoutSources(read).(*Queue).Spared {
 			t.Error("release 0.5 gets the flag")
 		}
 		c.then(w)

@@ -101,7 +101,7 @@ func (c *consumer) readArguments(arguments amqp.Table) (err *amqp.Error) {
 	c.priority = number("x-priority")
 	image := c.channel.server.Machine.Image()
 	if q := image.Routing.Queue(c.queue.Topic()); q.SingleActive() {
-		// A leader of release 0.5 would let the new consumer begin while the earlier one holds messages.
+		// Below that level, a leader may let the new consumer begin while the earlier one holds messages.
 		if !q.Quorum() || image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel {
 			c.priority = 0
 		}

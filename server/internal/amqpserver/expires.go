@@ -67,7 +67,7 @@ func (q *expiring) noteUse(at time.Time) {
 
 // expireQueues deletes the queues whose time has passed, until ctx ends.
 func (s *Server) expireQueues(ctx context.Context) {
-	var old oldController
+	var old controller05
 	timers.Every(ctx, expiryInterval, func() {
 		image := s.Machine.Image()
 		due := s.expiry.due(image, s.controller() == s.Peers.Node(), time.Now())

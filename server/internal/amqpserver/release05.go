@@ -1,13 +1,16 @@
 package amqpserver
 
 import (
+	"context"
 	"fmt"
+	"time"
 
 	"balsa/internal/rules/queueing"
 	"balsa/internal/rules/routing"
 	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/queuestate"
 	"balsa/server/peer"
 )
 
@@ -18,6 +21,9 @@ func (w *sweeper) mayNotRenew(image *cluster.Image, p routing.Process) bool {
 	return image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel &&
 		image.Brokers[node].Incarnation == p.Incarnation && w.alive(node)
 }
+
+// readings05 are the counts of queues and streams, by topic.
+type readings05 map[string]reading
 
 // read05 reads the readings of release 0.5, which have more counts, and name queues and streams alike.
 func (r *readings) read05(f *peer.Fields, version uint8) {
@@ -33,7 +39,7 @@ func (r *readings) read05(f *peer.Fields, version uint8) {
 			counts[i].Fields((*wire.Fields)(f))
 		}
 	}
-	r.exchanges, r.topics05 = map[routing.Name]reading{}, map[string]reading{}
+	r.exchanges, r.topics05 = map[routing.Name]reading{}, readings05{}
 	peer.List(f, &rows, 2*uint64(len(counts)), func(*struct{}) {
 		var n routing.Name
 		f.Str(&n.VHost)
@@ -59,4 +65,38 @@ func (r *readings) streams05(image *cluster.Image) map[cluster.TopicID]reading {
 		}
 	}
 	return byID
+}
+
+// A controller of release 0.5 deletes a queue with x-expires unless a use is stored in time. It asks no
+// leader, so it has no proof. While it controls, this node therefore stores a use for all such queues.
+
+// controller05 has the time at which the next use of each queue is stored, by topic.
+type controller05 map[string]time.Time
+
+func storeUse(q *routing.Queue) routing.Operation {
+	return routing.Operation{Verb: routing.Use, Entry: q}
+}
+
+// keepQueues stores the uses that are due, if the controller runs release 0.5.
+func (o *controller05) keepQueues(ctx context.Context, s *Server, image *cluster.Image) {
+	before, now := *o, time.Now()
+	if *o = nil; image.Feature(cluster.FeatureQueue) >= queueing.SourcesLevel ||
+		!queuestate.IsOldRelease(image, s.sendRenewal(ctx, "")) {
+		return
+	}
+	*o = controller05{}
+	var ops []routing.Operation
+	for q := range image.Routing.Queues() {
+		if q.Expires() == 0 || image.Routing.InUse(q.Name.Topic()) {
+			continue
+		}
+		next := before[q.Name.Topic()]
+		if !now.Before(next) {
+			ops, next = append(ops, storeUse(q)), now.Add(min(q.Expires()/4, time.Minute))
+		}
+		(*o)[q.Name.Topic()] = next
+	}
+	if len(ops) > 0 && s.do(nil, ops...) != nil {
+		*o = nil // the next round tries again
+	}
 }

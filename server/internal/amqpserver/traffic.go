@@ -150,7 +150,7 @@ const trafficService peer.Service[peer.Empty, readings] = peer.Traffic
 type readings struct {
 	exchanges map[routing.Name]reading
 	streams   map[cluster.TopicID]reading
-	topics05  map[string]reading // see read05
+	topics05  readings05
 }
 
 // Fields implements peer.Message.

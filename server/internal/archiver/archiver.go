@@ -169,7 +169,7 @@ func (a *Archiver) Run(ctx context.Context, c Cluster) {
 	if a == nil {
 		return
 	}
-	peer.Handle(c.Peers, stateService, a.serveState)
+	a.serve05(c.Peers)
 	peer.Handle(c.Peers, newsService, a.serveNews)
 	if a.awaitCluster(ctx, c) != nil {
 		return

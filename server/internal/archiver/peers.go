@@ -2,7 +2,6 @@ package archiver
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
@@ -12,8 +11,6 @@ import (
 	"balsa/raft"
 	"balsa/server/peer"
 )
-
-const stateService peer.Service[peer.Empty, nodeState] = peer.Archive
 
 // nodeState is a node's state with the archive, as it tells it to the others.
 type nodeState struct {
@@ -28,15 +25,15 @@ func (s *nodeState) Fields(f *peer.Fields) {
 	f.JSON(&s.lease)
 }
 
-func (a *Archiver) serveState(context.Context, raft.NodeID, peer.Empty) (nodeState, error) {
+func (a *Archiver) state() nodeState {
 	s := nodeState{lease: a.lease.State()}
 	if w := a.running.Load(); w != nil && w.backup != nil {
 		s.backup = *w.backup.Report()
 	}
-	return s, nil
+	return s
 }
 
-// newsService is stateService, but leaves out the lists of a report that the caller has. They grow with
+// newsService tells a node's state, without the lists of a report that the caller has. They grow with
 // the partitions.
 const newsService peer.Service[knownLists, nodeNews] = peer.ArchiveNews
 
@@ -58,12 +55,12 @@ func (n *nodeNews) Fields(f *peer.Fields) {
 	n.nodeState.Fields(f)
 }
 
-func (a *Archiver) serveNews(ctx context.Context, from raft.NodeID, known knownLists) (nodeNews, error) {
-	s, err := a.serveState(ctx, from, peer.Empty{})
+func (a *Archiver) serveNews(_ context.Context, _ raft.NodeID, known knownLists) (nodeNews, error) {
+	s := a.state()
 	if slices.Contains(known.lists, s.backup.Lists) {
 		s.backup.Groups, s.backup.Topics = nil, nil
 	}
-	return nodeNews{s}, err
+	return nodeNews{s}, nil
 }
 
 // askPeers returns the states of the other nodes that answer. last is an earlier result, or nil.
@@ -81,22 +78,16 @@ func (a *Archiver) askPeers(
 			known.lists, reports[id] = append(known.lists, id), &s.backup
 		}
 	}
-	var old []raft.NodeID // that may run release 0.5
+	var old nodes05
 	peer.CallEach(ctx, c.Peers, nodes, newsService, known, func(node raft.NodeID, news nodeNews, err error) {
-		if errors.Is(err, peer.ErrNoService) {
-			old = append(old, node)
-		} else if err == nil {
+		if old.note(node, err); err == nil {
 			if earlier := reports[news.backup.Lists]; earlier != nil {
 				news.backup.ShareLists(earlier)
 			}
 			answers[node] = &news.nodeState
 		}
 	})
-	peer.CallEach(ctx, c.Peers, old, stateService, peer.Empty{}, func(node raft.NodeID, s nodeState, err error) {
-		if err == nil {
-			answers[node] = &s
-		}
-	})
+	old.ask(ctx, c.Peers, answers)
 	return answers
 }
 

@@ -41,8 +41,7 @@ type joinRequest struct {
 	ClusterID   string      `json:"cluster_id,omitempty"` // of the broker's data; empty if it has none
 	// Ask is set if the broker only asks whether it is registered.
 	Ask bool `json:"ask,omitempty"`
-	// Unasked is set by a broker of release 0.5 that has forgotten its data, and has no --join.
-	Unasked bool `json:"unasked,omitempty"`
+	request05
 	// Forwarded is set if a broker passed the request on to the leader.
 	Forwarded bool `json:"forwarded,omitempty"`
 }
@@ -58,8 +57,7 @@ type joinAnswer struct {
 	Starting bool `json:"starting,omitempty"`
 	// NeedsRestore says that the broker has partitions that only its part of a restore can bring back.
 	NeedsRestore bool `json:"needs_restore,omitempty"`
-	// Obstacle keeps a broker of release 0.5 from joining without --join.
-	Obstacle string `json:"obstacle,omitempty"`
+	answer05
 }
 
 const joinVersion = 1
@@ -109,9 +107,7 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 	answer := joinAnswer{
 		Version: joinVersion, ClusterID: image.ClusterID, Registered: registered || image.Unregistered[r.Node], Peers: j.addresses(image),
 	}
-	if r.Ask || r.Unasked {
-		answer.Obstacle = "the other nodes do not rebuild it unasked"
-	}
+	answer.answer05 = r.answer05()
 	switch {
 	case r.Ask:
 		var awaited bool

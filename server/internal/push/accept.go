@@ -41,12 +41,12 @@ const (
 // acks are the acknowledgements of a session that have not ended.
 type acks struct {
 	unsent, sent []Ack
-	total        int64  // that were sent in this epoch
-	unknownTo    uint64 // the lease at a leader of release 0.5, which takes none
-	awaited      bool   // see Accept
-	watched      bool   // the session is in Service.unconfirmed
-	fresh        bool   // it has called the leader since the last tick
-	due          bool   // it must call, to learn of the commit
+	total        int64 // that were sent in this epoch
+	awaited      bool  // see Accept
+	watched      bool  // the session is in Service.unconfirmed
+	fresh        bool  // it has called the leader since the last tick
+	due          bool  // it must call, to learn of the commit
+	leader05     leader05
 }
 
 // Accept begins to acknowledge a message. If it returns false, the caller must send a ShareAcknowledge
@@ -77,7 +77,7 @@ func (s *Session) AcceptLater(a Ack) bool {
 
 func (s *Session) takesAcks() bool {
 	at := s.place.Load()
-	return at != nil && !s.detached && !s.closing && at.lease != s.acks.unknownTo
+	return at != nil && !s.detached && !s.closing && !s.acks.leader05.is(at)
 }
 
 // Accepting says whether some acknowledgements have not ended.
@@ -106,10 +106,7 @@ func (s *Session) sendAcks(at *place) (err error) {
 	ctx := s.calls
 	s.unlocked(func() { answer, err = peer.Call(ctx, s.service.Peers, at.node, acceptService, request) })
 	if errors.Is(err, peer.ErrNoService) {
-		a.unknownTo = at.lease
-		s.Recall()
-		_, err = s.call(ctx, at.node, request.update)
-		return err
+		return s.update05(ctx, at, request.update)
 	}
 	if err = cmp.Or(err, answer.err); err != nil || len(a.sent) == 0 { // they may have been recalled meanwhile
 		return err

@@ -9,7 +9,6 @@ import (
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
-	"balsa/server/coordinator"
 	"balsa/server/partition"
 	"balsa/server/peer"
 )
@@ -21,9 +20,7 @@ type Config struct {
 	Partitions *partition.Manager
 	Leader     func(topic cluster.TopicID, partition int32) raft.Leadership
 	Alive      func(raft.NodeID) bool
-	// Shares and Extents reach leaders of release 0.5.
-	Shares  coordinator.ShareStates
-	Extents func(context.Context) map[cluster.TopicPartition]coordinator.Extent
+	Leaders05  Leaders05
 }
 
 // Service asks leaders, and answers for the partitions that its node leads. Safe for concurrent use.

@@ -35,8 +35,8 @@ type answer struct {
 	groups    []group
 
 	// The node that asks sets these.
-	leader          raft.NodeID
-	old, onlyLength bool // see old_release.go
+	leader raft.NodeID
+	Gaps05
 }
 
 type group struct {

@@ -42,9 +42,7 @@ type Queue struct {
 	Counts    flow.Counts   // each Total counts since the leader's start
 	// Idle is the time for which no client has asked for messages or held one: see Options.Use.
 	Idle flow.Idle
-	// With a leader of release 0.5, Old is set, and Idle is not known. If OnlyLength is set too, nor are
-	// Published and Counts. See old_release.go.
-	Old, OnlyLength bool
+	Gaps05
 }
 
 // appendQuestions appends the questions about a topic's own partitions, and then those about its
@@ -78,7 +76,7 @@ func sum(t *cluster.Topic, all answers, o Options) Queue {
 	var stored int64
 	groups := map[string]*group{} // Ready lacks stored, until the end
 	for i, a := range all {
-		q.Old, q.OnlyLength = q.Old || a.old, q.OnlyLength || a.onlyLength
+		q.addGaps(a.Gaps05)
 		if i < len(t.Partitions) {
 			q.Published, q.Idle = q.Published.Plus(a.published), q.Idle.Min(a.idle)
 			stored += a.stored

@@ -18,7 +18,7 @@ import (
 
 // report is a node's account of its data.
 type report struct {
-	Node      *raft.NodeID         `json:"node"` // nil: it runs release 0.5
+	Node      *raft.NodeID         `json:"node"`
 	Cluster   string               `json:"cluster,omitempty"`
 	Directory raft.Directory       `json:"directory"`
 	Metadata  raft.Standing        `json:"metadata"`

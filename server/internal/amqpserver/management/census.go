@@ -6,7 +6,6 @@ import (
 
 	"balsa/raft"
 	"balsa/server/internal/amqpserver"
-	"balsa/server/internal/queuestate"
 	"balsa/server/peer"
 )
 
@@ -31,7 +30,7 @@ type connection struct {
 // question asks a node for its state.
 type question struct {
 	connections bool
-	topics      []string // see old_release.go
+	topics      []string // see report05
 }
 
 // report answers a question.
@@ -40,10 +39,7 @@ type report struct {
 
 	trusts      bool // it tells its connections
 	connections []connection
-
-	// See old_release.go.
-	depths   []queuestate.OldDepth
-	extended bool
+	report05
 }
 
 // census has the answers of some nodes.
@@ -89,10 +85,7 @@ func (r *request) knowsConnections(c *census) bool {
 const maxClientText = 256
 
 func (a *API) serveCensus(_ context.Context, from raft.NodeID, q question) (report, error) {
-	r := report{Node: a.Node(), trusts: a.Trusted || from == a.Peers.Node()}
-	if r.extended = slices.Contains(q.topics, wantsExtended); !r.extended {
-		r.depths = a.States.OldDepths(q.topics)
-	}
+	r := report{Node: a.Node(), trusts: a.Trusted || from == a.Peers.Node(), report05: a.answer05(q)}
 	if q.connections && r.trusts {
 		cut := func(text string) string { return text[:min(len(text), maxClientText)] }
 		for _, c := range a.Connections() {

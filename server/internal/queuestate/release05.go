@@ -10,13 +10,31 @@ import (
 
 	"balsa/internal/rules/queueing"
 	"balsa/server/cluster"
+	"balsa/server/coordinator"
 	"balsa/server/peer"
 )
 
 // A leader of release 0.5 knows neither rates nor use. It tells its offsets, and the length of a group
 // whose name the caller knows. The rates come from the caller's own replica, if it has one.
 
-// IsOldRelease says whether a call has failed because the other node may run release 0.5.
+// Leaders05 reaches such leaders.
+type Leaders05 struct {
+	Shares  coordinator.ShareStates
+	Extents func(context.Context) map[cluster.TopicPartition]coordinator.Extent
+}
+
+// Gaps05 says which numbers are missing because of such a leader.
+type Gaps05 struct {
+	Old        bool // Idle is not known
+	OnlyLength bool // nor are the counts
+}
+
+func (g *Gaps05) addGaps(other Gaps05) {
+	g.Old, g.OnlyLength = g.Old || other.Old, g.OnlyLength || other.OnlyLength
+}
+
+// IsOldRelease says whether a call has failed because the other node may run release 0.5. It may as
+// well be starting, so the fallback must be right for both.
 func IsOldRelease(image *cluster.Image, err error) bool {
 	return errors.Is(err, peer.ErrNoService) && image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel
 }
@@ -27,12 +45,12 @@ func (s *Service) askOldLeader(ctx context.Context, questions []question) answer
 	asking.SetLimit(maxAtOnce)
 	for i, q := range questions {
 		a := &all[i]
-		if a.known, a.old = true, true; q.group == "" {
+		if a.known, a.Old = true, true; q.group == "" {
 			s.addOwnCounts(a, q)
 			continue
 		}
 		asking.Go(func() error {
-			n := s.Shares.Describe(ctx, q.group, false, []cluster.TopicPartition{q.TopicPartition})[0]
+			n := s.Leaders05.Shares.Describe(ctx, q.group, false, []cluster.TopicPartition{q.TopicPartition})[0]
 			if a.known = n.Err == nil; a.known && n.Start >= 0 {
 				ready := max(n.Lag-n.InFlight-n.Delayed, 0)
 				a.groups = []group{{name: q.group, length: Length{ready, n.InFlight, n.Delayed, n.DeadLettering}}}
@@ -45,7 +63,7 @@ func (s *Service) askOldLeader(ctx context.Context, questions []question) answer
 	if !slices.ContainsFunc(all, func(a answer) bool { return a.known && len(a.groups) == 0 }) {
 		return all // Extents asks every node for all its partitions
 	}
-	extents := s.Extents(ctx)
+	extents := s.Leaders05.Extents(ctx)
 	for i, q := range questions {
 		e, found := extents[q.TopicPartition]
 		all[i].known, all[i].stored = all[i].known && found, int64(e.End-e.Start)
@@ -55,7 +73,7 @@ func (s *Service) askOldLeader(ctx context.Context, questions []question) answer
 
 func (s *Service) addOwnCounts(a *answer, q question) {
 	p, err := s.Partitions.Get(q.Topic, q.Partition)
-	if a.onlyLength = err != nil || q.orOthers && len(a.groups) == 0; a.onlyLength {
+	if a.OnlyLength = err != nil || q.orOthers && len(a.groups) == 0; a.OnlyLength {
 		return
 	}
 	a.published = publishedTo(p)

@@ -1,6 +1,9 @@
 package management
 
 import (
+	"slices"
+
+	"balsa/server/internal/amqpserver"
 	"balsa/server/internal/queuestate"
 	"balsa/server/peer"
 )
@@ -11,6 +14,22 @@ import (
 // wantsExtended stands among the topics of a question if the caller reads the whole report. Release 0.5
 // ignores it, because no topic has this name.
 const wantsExtended = ""
+
+// report05 is the part of a report that depends on the caller's release.
+type report05 struct {
+	depths   []queuestate.OldDepth
+	extended bool
+}
+
+func (a *API) answer05(q question) report05 {
+	if slices.Contains(q.topics, wantsExtended) {
+		return report05{extended: true}
+	}
+	return report05{depths: a.States.OldDepths(q.topics)}
+}
+
+// isOf05 says whether release 0.5 has reported a consumer. It tells no numbers.
+func isOf05(c amqpserver.Consumer) bool { return c.Number == 0 }
 
 func depthFields(f *peer.Fields, all *[]queuestate.OldDepth) {
 	peer.List(f, all, 21, func(d *queuestate.OldDepth) {
