@@ -11,6 +11,7 @@ import (
 	"balsa/raft"
 	"balsa/server/admin"
 	"balsa/server/config"
+	"balsa/server/internal/nodes"
 	"balsa/server/peer"
 )
 
@@ -93,9 +94,9 @@ func (s *Server) servesClients() bool {
 func (s *Server) checkServing() admin.Check {
 	c := admin.Check{Name: "clients", Reason: "served at " + s.Addr()}
 	switch {
-	case s.stage.stopping.Load():
+	case s.nodes.Stage(s.node) == nodes.Stopping:
 		c.Status, c.Reason = admin.Failed, "the node is stopping"
-	case !s.isReady(), s.host.Refusal() != nil:
+	case !s.stage.isReady(), s.host.Refusal() != nil:
 		c.Status, c.Reason = admin.Failed, s.unavailable()
 	}
 	return c
@@ -103,7 +104,7 @@ func (s *Server) checkServing() admin.Check {
 
 func (s *Server) checkMetadata() admin.Check {
 	leader := s.Controller()
-	if leader == raft.NoNode || s.leaders.Contact.Isolated() {
+	if leader == raft.NoNode || s.nodes.Isolated() {
 		remedy := "start a majority of the nodes, or mend the network"
 		if disk := s.diskCondition(); disk.AffectsNode() {
 			remedy = "its disk " + disk.Predicate() + "; if that is not the cause, " + remedy

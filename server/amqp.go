@@ -60,14 +60,14 @@ func (s *Server) amqpConfig() amqpserver.Config {
 		Version:   func() string { return s.Version },
 		Machine:   s.machine,
 		Resolver:  s.resolver,
-		Contact:   s.leaders.Contact,
-		Alive:     s.leaders.Alive,
+		Contact:   s.contact,
+		Alive:     s.nodes.Alive,
 		HasLeader: s.leaders.HasLeader,
 		Peers:     s.peers,
 		Shares:    s.remote.ShareStates,
 		States:    s.queueStates,
 		Push:      s.frontEnds.push,
-		Control:   s.control,
+		Control:   s.control.Do,
 		Client:    func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
 		Rights: func(c access.Caller) *access.Rights {
 			if s.guard.authorizer == nil {

@@ -29,7 +29,7 @@ func (s *Server) openArchive() (err error) {
 	s.archive, err = archiver.Open(archiver.Config{
 		Settings: &s.config, Platform: s.platform, Machine: s.machine, Resolver: s.resolver, Logger: s.logger,
 		Joining: s.identity.Joining(), Notice: notice, Budget: s.storage.budget,
-		ClockAgreed: s.clockAgreed, Replicas: func() replica.Source { return s.manager.Led() },
+		Replicas: s.ledReplicas,
 	})
 	if cache := s.archive.Cache(); cache != nil {
 		s.storage.disk.SetCache(cache)
@@ -40,14 +40,14 @@ func (s *Server) openArchive() (err error) {
 func (s *Server) runArchive(ctx context.Context) {
 	s.archive.Run(ctx, archiver.Cluster{
 		Host: s.host, Metadata: s.metadata.Group, Registered: s.controller.WaitRegistered,
-		RaiseFeature: s.raiseArchive, Peers: s.peers,
+		RaiseFeature: s.raiseArchive, Peers: s.peers, ClockAgreed: s.nodes.ClockAgreed,
 	})
 }
 
 // raiseArchive switches cluster.FeatureArchive on. The controller first asks all brokers.
 func (s *Server) raiseArchive(ctx context.Context) error {
 	req := parts.RaiseFeature(cluster.FeatureArchive, 1)
-	answer, err := s.control(ctx, req)
+	answer, err := s.control.Do(ctx, req)
 	resp, ok := answer.(*kmsg.UpdateFeaturesResponse)
 	switch {
 	case !ok:

@@ -25,7 +25,7 @@ func (s *Server) console() (*console.Console, error) {
 	c := console.Config{
 		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.ownClients, Node: int32(s.node),
 		Logger: s.logger, Now: time.Now,
-		OtherConnections: s.clientsOfOthers, Strangers: s.newAudit(), Isolation: s.leaders.Contact,
+		OtherConnections: s.clientsOfOthers, Strangers: s.newAudit(), Isolation: s.contact,
 		Outage: s.outageView().of, ReadOnly: s.config.ConsoleReadOnly,
 	}
 	if s.needsLogin() {

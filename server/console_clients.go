@@ -42,13 +42,14 @@ func (s *Server) ownClients() []console.Connection {
 // clientsOfOthers implements console.Config.OtherConnections.
 func (s *Server) clientsOfOthers(ctx context.Context) (byNode map[int32][]console.Connection, silent []int32) {
 	byNode = map[int32][]console.Connection{}
-	peer.CallEach(ctx, s.peers, s.leaders.Brokers(), connectionsService, peer.Empty{}, func(node raft.NodeID, clients clientList, err error) {
+	record := func(node raft.NodeID, clients clientList, err error) {
 		if err != nil {
 			silent = append(silent, int32(node))
 			return
 		}
 		byNode[int32(node)] = clients
-	})
+	}
+	peer.CallEach(ctx, s.peers, s.nodes.Brokers(), connectionsService, peer.Empty{}, record)
 	return byNode, silent
 }
 

@@ -37,12 +37,12 @@ func (s *Server) outageView() *outageView {
 
 func (s *Server) lookForOutage() (operator.Outage, map[string]int) {
 	o := operator.Outage{
-		Node: int32(s.node), Isolated: s.leaders.Contact.Isolated(), NoController: s.Controller() == raft.NoNode,
+		Node: int32(s.node), Isolated: s.nodes.Isolated(), NoController: s.Controller() == raft.NoNode,
 		DiskFull: s.storage.disk.WasFull(), States: map[int32]nodestate.State{},
 	}
 	for _, broker := range s.Image().SortedBrokers() {
 		o.States[int32(broker.ID)] = s.leaders.State(broker.ID).Public()
-		if !s.leaders.Alive(broker.ID) {
+		if !s.nodes.Alive(broker.ID) {
 			o.Down = append(o.Down, int32(broker.ID))
 		}
 	}

@@ -19,14 +19,13 @@ func (s *Server) newMonitor() *health.Monitor {
 		FS:       s.platform.FS,
 		Dir:      s.config.DataDir,
 		Logs:     s.storage.logs,
-		Recheck:  func() { s.manager.CheckAllFiles() },
+		Recheck:  s.manager.CheckAllFiles,
 		Required: membership.RequiredFiles(),
 		Full:     s.storage.disk.WasFull,
-		Damaged:  func() bool { return s.manager.HasDamage() },
+		Damaged:  s.manager.HasDamage,
 		Stalled:  s.host.Stalled,
-		Peers:    s.peers,
-		Brokers:  func() []raft.NodeID { return s.leaders.Brokers() },
-		Voters:   s.metadata.Voters,
+		Nodes:    s.nodes,
+		Exchange: s.reporter.Exchange,
 		Withdraw: s.withdraw,
 		Logger:   s.logger,
 
@@ -34,7 +33,7 @@ func (s *Server) newMonitor() *health.Monitor {
 	})
 }
 
-func (s *Server) diskCondition() nodestate.Condition { return s.storage.health.Of(s.node) }
+func (s *Server) diskCondition() nodestate.Condition { return s.nodes.Disk(s.node, time.Now()) }
 
 // stuck returns why only a restart can help this node, or "".
 func (s *Server) stuck() string {
@@ -56,11 +55,11 @@ func (s *Server) withdraw(withdrawn bool) {
 // unavailable returns the reason why this node serves no clients, apart from an isolation, or "".
 func (s *Server) unavailable() string {
 	switch {
-	case s.storage.health.Withdrawn():
+	case s.nodes.Withdrawn():
 		return s.diskCondition().Problem(int32(s.node)) + ", so it serves no clients"
 	case s.host.Refusal() != nil:
 		return s.refusalAdvice(!s.needsLogin()) // the caller has not logged in
-	case s.isReady():
+	case s.stage.isReady():
 		return ""
 	case s.metadata.Rebuilding() != nil:
 		return "the node's metadata is damaged: " + rebuildRemedy

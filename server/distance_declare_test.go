@@ -50,7 +50,7 @@ func TestLeaderThatIsCutOffCountsNoMessages(t *testing.T) {
 		s := d.leaderOf("jobs")
 		c := d.connect(s)
 		c.Do(&amqp.QueueDeclare{Queue: "jobs"})
-		d.must(s.leaders.Contact.Confirm(t.Context()))
+		d.must(s.contact.Confirm(t.Context()))
 		d.silent.Store(int32(s.node))
 		if a, err := c.Call(&amqp.QueueDeclare{Queue: "jobs"}); err == nil {
 			t.Errorf("got %+v", a.Method)

@@ -150,7 +150,7 @@ func (d *distantCluster) leaderOf(queue string) *Server {
 func (d *distantCluster) wantTrips(s *Server, what string, most int, operation func()) {
 	d.Helper()
 	time.Sleep(10 * roundTrip)
-	d.must(s.leaders.Contact.Confirm(d.Context()))
+	d.must(s.contact.Confirm(d.Context()))
 	begun := time.Now()
 	operation()
 	if trips := float64(time.Since(begun)) / float64(roundTrip); trips > float64(most) {

@@ -50,8 +50,8 @@ func TestDataOfASingleNodeWaitsForItsPeers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Run(ctx); err != nil || s.isReady() {
-		t.Errorf("served: %v, %v", s.isReady(), err)
+	if err := s.Run(ctx); err != nil || s.stage.isReady() {
+		t.Errorf("served: %v, %v", s.stage.isReady(), err)
 	}
 }
 

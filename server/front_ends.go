@@ -61,9 +61,6 @@ func (s *Server) openKafka() error {
 	if err != nil {
 		return err
 	}
-	if err := s.openGuard(); err != nil {
-		return err
-	}
 	deliveries := delivery.NewMemory(memory.Deliveries.Bytes())
 	s.frontEnds.requests = handler.NewDispatcher(&handler.Broker{
 		Node:          s.node,
@@ -72,7 +69,7 @@ func (s *Server) openKafka() error {
 		Audit:         s.guard.audit,
 		Owners:        s.guard.owners,
 		Metadata:      s.leaders,
-		Controller:    s.leaders.Control,
+		Controller:    s.control,
 		Elections:     s.leaders.Elections,
 		Quorum:        s.leaders.Quorum,
 		Coordinator:   s.coordinator,
@@ -97,7 +94,7 @@ func (s *Server) openKafka() error {
 		PushedTo:      s.pushedTo,
 		ShareSessions: s.config.MaxShareSessions,
 		RackAware:     s.config.ReplicaSelector == config.RackAwareReplicaSelector,
-		Isolation:     s.leaders.Contact,
+		Isolation:     s.contact,
 		Starting:      s.stage.refusing.Load,
 		Unavailable:   s.unavailable,
 		NodeState:     s.leaders.State,
@@ -114,7 +111,7 @@ func (s *Server) openKafka() error {
 		Trusted: s.trustsPeers(),
 		Image:   s.machine.Image,
 		Leader:  s.leaders.Leader,
-		Alive:   s.relay.Reaches,
+		Alive:   s.nodes.Reaches,
 		Shard:   s.coordinator.Shard,
 	})
 	s.frontEnds.kafka, err = network.NewListener(s.listenerConfig(), s.frontEnds.requests, s.logger)

@@ -36,7 +36,7 @@ func (s *Server) openGuard() error {
 		Authorizer: authorizer,
 		Configs:    s.resolver,
 		Groups:     s.coordinator,
-		Control:    s.leaders.Control.DoFor,
+		Control:    s.control.DoFor,
 		Now:        time.Now,
 		Logger:     s.logger,
 	})

@@ -1,9 +1,7 @@
 package server
 
 import (
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"balsa/internal/safetext"
@@ -27,7 +25,7 @@ func (s *Server) health() protocol.Health {
 		MaxOpenFiles:   int(min(resources.DescriptorLimit(), math.MaxInt32)),
 		Connections:    s.frontEnds.kafka.Connections(),
 		MaxConnections: s.connectionLimits().All,
-		ClockAhead:     s.clocks.Ahead(),
+		ClockAhead:     s.nodes.ClockAhead(time.Now()),
 		Unguarded:      s.unguarded(),
 		Archive:        s.archiveHealth(),
 		Queues:         s.queueHealth(),
@@ -35,8 +33,8 @@ func (s *Server) health() protocol.Health {
 		Unsynced:       nameSome(s.unsyncedTopics(s.Image())),
 		Kept:           s.keptLogs(),
 	}
-	if routes := s.relay.Routes(); len(routes) > 0 {
-		h.Unheard = new(int32(slices.Min(slices.Collect(maps.Keys(routes)))))
+	if routed := s.nodes.Routed(time.Now()); len(routed) > 0 {
+		h.Unheard = new(int32(routed[0]))
 	}
 	replicas := s.replicaCounts()
 	h.Partitions = protocol.PartitionHealth{Leaderless: replicas.Leaderless, UnderReplicated: replicas.UnderReplicated}

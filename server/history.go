@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"time"
 
@@ -16,21 +15,12 @@ import (
 
 func (s *Server) newHistory() *history.Node {
 	return history.New(history.Config{
-		Peers: s.peers, Image: s.machine.Image, Controller: s.leaders.Controller, Alive: s.relay.Reaches,
+		Peers: s.peers, Image: s.machine.Image, Controller: s.leaders.Controller, Alive: s.nodes.Reaches,
 		Bounds: s.bounds, Trusted: s.trustsPeers(), Partitions: s.ledPartitions, Commits: s.coordinator.EachCommit,
 		Sessions: func(groups map[string]bool) []history.Visit {
 			return append(s.frontEnds.requests.Workers(groups), s.amqpWorkers(groups)...)
 		},
 	})
-}
-
-// runHistory keeps the history from when the broker serves clients until ctx ends.
-func (s *Server) runHistory(ctx context.Context) {
-	select {
-	case <-s.stage.ready:
-		s.lastHour.Run(ctx)
-	case <-ctx.Done():
-	}
 }
 
 func (s *Server) ledPartitions() []history.Partition {

@@ -19,8 +19,8 @@ func (s *Server) openManagement() error {
 	started := time.Now()
 	api := management.New(management.Config{
 		Version: func() string { return s.Version }, Image: s.Image, Resolver: s.resolver, Peers: s.peers,
-		Alive:  s.leaders.Alive,
-		Recent: s.leaders.Contact.Recent, Trusted: s.trustsPeers(),
+		Alive:  s.nodes.Alive,
+		Recent: s.contact.Recent, Trusted: s.trustsPeers(),
 		Node: func() management.Node { return s.managedNode(started) }, States: s.queueStates,
 		Connections: s.frontEnds.amqp.Connections, Traffic: s.frontEnds.amqp.Traffic,
 		Identify: gate.Identify, Rights: s.frontEnds.amqp.Rights, Audit: s.guard.audit,

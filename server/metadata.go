@@ -12,6 +12,7 @@ import (
 	"balsa/internal/memory"
 	"balsa/server/cluster"
 	"balsa/server/controller"
+	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
 )
 
@@ -29,7 +30,7 @@ func (s *Server) watchMetadata(ctx context.Context) error {
 	return s.metadata.Err()
 }
 
-// openMetadata opens this node's replica of the metadata, and the controller.
+// openMetadata opens this node's replica of the metadata.
 func (s *Server) openMetadata() error {
 	m, err := s.host.OpenMetadata(filepath.Join(s.config.DataDir, membership.MetadataDir), s.identity.Founders(), s.machine)
 	if err != nil {
@@ -44,6 +45,11 @@ func (s *Server) openMetadata() error {
 		}
 		s.logger.Error("this node's metadata is damaged", "err", damage, "remedy", rebuildRemedy)
 	}
+	return nil
+}
+
+// openController creates the controller, which decides while this node leads the metadata.
+func (s *Server) openController() error {
 	broker, err := s.registration()
 	if err != nil {
 		return err
@@ -53,25 +59,26 @@ func (s *Server) openMetadata() error {
 		return fmt.Errorf("seed the placement: %w", err)
 	}
 	random := randv2.New(randv2.NewPCG(seed.Uint64(), uint64(s.node)))
-	decider := cluster.NewDecider(&s.config, s.host.Alive, random)
+	decider := cluster.NewDecider(&s.config, s.nodes.Hears, random)
 	decider.MaxReplicas = memory.MaxReplicas(memory.Limit()) // assumes that all nodes have as much memory as this one
 	decider.Bounds = s.bounds
-	decider.Now = func() time.Time { return s.clocks.Corrected(time.Now()) }
+	decider.Now = func() time.Time { return s.nodes.CorrectTime(time.Now()) }
 	s.controller = controller.New(controller.Options{
 		Broker:  broker,
 		Machine: s.machine,
 		Decider: decider,
 		Cluster: s.identity.ClusterID,
-		Propose: controller.FromGroup(m.Group),
-		Confirm: m.Group.ConfirmLeadership,
+		Propose: controller.FromGroup(s.metadata.Group),
+		Confirm: s.metadata.ConfirmLeadership,
 		Call:    s.peers.CallEncoded,
 		Nonce:   randv2.Uint64,
 		Logger:  s.logger,
 
-		ClockAgreed: s.clockAgreed,
+		ClockAgreed: s.nodes.ClockAgreed,
 	})
 	s.peers.HandleEncoded(controller.Service, s.controller.Serve)
 	s.peers.HandleEncoded(controller.FeaturesService, controller.ServeFeatures)
+	s.control = leadership.NewAwaitingController(s.controller, s.peers, s.leaderTable, s.nodes)
 	return nil
 }
 

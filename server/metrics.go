@@ -113,7 +113,7 @@ func (s *Server) replicaCounts() metrics.Replicas {
 	image := s.Image()
 	r := metrics.Replicas{
 		Controller: s.Controller() == s.node, OutOfService: len(s.manager.OutOfService()), Elections: s.leaders.Elected(),
-		Isolated: s.leaders.Contact.Isolated(),
+		Isolated: s.nodes.Isolated(),
 	}
 	for _, n := range s.leaderless() {
 		r.Leaderless += n

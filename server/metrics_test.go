@@ -16,6 +16,7 @@ import (
 	"balsa/internal/testenv"
 	"balsa/server/access"
 	"balsa/server/config"
+	"balsa/server/internal/nodes"
 )
 
 func page(t *testing.T, s *Server, path string) (status int, body string) {
@@ -82,7 +83,7 @@ func TestReadinessOfANode(t *testing.T) {
 	if status != http.StatusOK || !strings.Contains(body, "ok       clients: served at "+s.Addr()) {
 		t.Errorf("a node that serves: %d %s", status, body)
 	}
-	s.stage.stopping.Store(true)
+	s.nodes.SetStage(nodes.Stopping)
 	if status, body = page(t, s, "/readyz"); status != http.StatusServiceUnavailable || body != "failed   clients: the node is stopping\n" {
 		t.Errorf("a node that stops: %d %s", status, body)
 	}

@@ -8,8 +8,6 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/internal/histogram"
 	"balsa/internal/memory"
 	"balsa/internal/throttle"
@@ -23,6 +21,7 @@ import (
 	"balsa/server/internal/health"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
+	"balsa/server/internal/nodes"
 	"balsa/server/internal/queuestate"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
@@ -30,61 +29,31 @@ import (
 	"balsa/server/peer"
 )
 
-// open creates the parts of the broker. Each step needs the steps before it. A part that must call
-// a later one gets a method of Server, which it does not call before Run. Other brokers can call
-// from openHost on. They get peer.ErrNoService until all steps have run.
+// open creates the parts of the broker. Each step needs only the steps before it, apart from the calls in
+// later.go. Other brokers can connect from openHost on, but get peer.ErrNoService until all steps have run.
 func (s *Server) open() error {
-	fs, leaders := s.platform.FS, leadership.NewTable(s.node)
-	s.bounds = s.newBounds()
-	if err := s.openDataDir(fs); err != nil {
-		return err
+	for _, step := range []func() error{
+		// What the node holds.
+		s.openDataDir, s.openArchive, s.markFirstStart, s.openListeners, s.openHost, s.openJournal,
+		// The cluster.
+		s.openMetadata, s.openPeers, s.openController,
+		// Partitions, groups and transactions, and the work that follows them.
+		s.openCoordinator, s.openGuard, s.openReplicas, s.openBackground,
+		// Clients.
+		s.openKafka, s.openSQS, s.openAMQP, s.openManagement, s.openAdmin,
+	} {
+		if err := step(); err != nil {
+			return err
+		}
 	}
-	if err := s.openArchive(); err != nil {
-		return err
-	}
-	if err := s.markFirstStart(); err != nil {
-		return err
-	}
-	if err := s.openListeners(); err != nil {
-		return err
-	}
-	if err := s.openHost(); err != nil {
-		return err
-	}
-	s.stage.opened = s.host.Opening()
-	s.clocks = s.newClocks()
-	if err := s.openReplicas(fs, leaders); err != nil {
-		return err
-	}
-	if err := s.openMetadata(); err != nil {
-		return err
-	}
-	s.storage.health = s.newMonitor()
-	s.watchBrokers(leaders)
-	s.openRecovery()
-	s.lastHour = s.newHistory()
-	if err := s.openKafka(); err != nil {
-		return err
-	}
-	if err := s.openSQS(); err != nil {
-		return err
-	}
-	if err := s.openAMQP(); err != nil {
-		return err
-	}
-	if err := s.openManagement(); err != nil {
-		return err
-	}
-	if err := s.openAdmin(); err != nil {
-		return err
-	}
-	s.services.offer()
+	s.transport.Offer()
 	return nil
 }
 
 // openDataDir locks the data directory, and checks that it is this node's. It creates nothing in an empty
 // directory that may stand for a missing volume.
-func (s *Server) openDataDir(fs vfs.FS) error {
+func (s *Server) openDataDir() error {
+	fs := s.platform.FS
 	peerTLS, err := membership.PeerTLS(&s.config, s.logger)
 	if err != nil {
 		return err
@@ -113,8 +82,10 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 	s.storage.lock = lock
 	s.storage.disk = resources.NewDisk(dir, s.platform.DiskUsage, s.logger.With("node", s.config.NodeID))
 	s.storage.budget = throttle.NewDisk(s.storage.disk.RunsFull)
+	s.storage.fs = fs
 	if _, ok := fs.(vfs.OS); ok {
 		s.storage.trash = resources.OpenTrash(dir, s.storage.budget, s.logger)
+		s.storage.fs = s.storage.trash
 	}
 	if s.identity, err = membership.OpenNode(node); err != nil {
 		return err
@@ -130,27 +101,22 @@ func (s *Server) openDataDir(fs vfs.FS) error {
 // journal commits, and low enough to avoid hundreds of threads.
 var syncConcurrency = max(32, 8*runtime.NumCPU())
 
-// openReplicas creates the hosts of this node's coordinator shards and partitions.
-func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
-	reach := remote.Config{
+// reach returns what the parts of package remote need to find the leader of a partition.
+func (s *Server) reach() remote.Config {
+	return remote.Config{
 		Peers:   s.peers,
 		Image:   s.machine.Image,
-		Leader:  leaders.Leader,
-		Alive:   s.relay.Reaches,
-		Control: s.control,
+		Leader:  s.leaderTable.Leader,
+		Alive:   s.nodes.Reaches,
+		Control: s.control.Do,
 		Logger:  s.logger,
 	}
-	if err := s.openCoordinator(reach); err != nil {
-		return err
-	}
-	if s.storage.trash != nil {
-		fs = s.storage.trash
-	}
-	err := s.openJournal(fs)
-	if err != nil {
-		return err
-	}
-	s.storage.logs = health.Watch(fs)
+}
+
+// openReplicas creates the manager of this node's partitions and coordinator shards.
+func (s *Server) openReplicas() (err error) {
+	reach := s.reach()
+	s.storage.logs = health.Watch(s.storage.fs)
 	s.storage.syncer = raft.NewSyncer(syncConcurrency)
 	s.storage.syncs = histogram.NewRecent(s.storage.syncer.Times(), s.storage.journal.SyncTimes())
 	s.manager, err = partition.NewManager(partition.ManagerConfig{
@@ -166,22 +132,22 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 		Resolver:  s.resolver,
 		Shards:    s.coordinator,
 		DeadLetters: &remote.DeadLetters{
-			Config: reach, Recent: s.recentMetadata, Allows: s.guard.allows, Resolver: s.resolver,
+			Config: reach, Recent: s.contact.Recent, Allows: s.guard.allows, Resolver: s.resolver,
 		},
 		RetentionCheck:    s.config.RetentionCheck,
 		Rejoining:         s.identity.Joining(),
 		QueueSegmentBytes: s.storage.disk.QueueSegment(),
 		OnLeadership:      s.leadershipChanged,
-		Leader:            leaders.Leader,
+		Leader:            reach.Leader,
 		Verdict:           s.guard.verdict,
 		Latest:            s.machine.Image,
-		Stale:             s.staleMetadata,
+		Stale:             s.contact.Stale,
 		Bounds:            s.bounds,
 		Archive:           s.archive.Cache(),
 		Restore:           s.archive.RestoreTopic,
 		Now:               time.Now,
-		ClockAgreed:       s.clockAgreed,
-		CorrectTime:       s.clocks.Corrected,
+		ClockAgreed:       s.nodes.ClockAgreed,
+		CorrectTime:       s.nodes.CorrectTime,
 		Logger:            s.logger,
 	})
 	if err != nil {
@@ -197,10 +163,10 @@ func (s *Server) openReplicas(fs vfs.FS, leaders *leadership.Table) error {
 	return nil
 }
 
-func (s *Server) openJournal(fs vfs.FS) (err error) {
+func (s *Server) openJournal() (err error) {
 	limit := memory.Limit()
 	s.storage.journal, err = journal.Open(journal.Config{
-		FS:   fs,
+		FS:   s.storage.fs,
 		Root: s.config.DataDir,
 		Logs: &journal.Logs{Needed: func(dir string) bool {
 			id, ok := raft.ParseGroupID(filepath.Base(dir))
@@ -215,9 +181,10 @@ func (s *Server) openJournal(fs vfs.FS) (err error) {
 	return err
 }
 
-func (s *Server) openCoordinator(reach remote.Config) (err error) {
+func (s *Server) openCoordinator() (err error) {
+	reach := s.reach()
 	s.markers = remote.NewMarkers(reach)
-	s.producerIDs = controller.NewProducerIDs(s.node, s.control)
+	s.producerIDs = controller.NewProducerIDs(s.node, s.control.Do)
 	s.coordinator, err = coordinator.New(coordinator.Config{
 		Node:          s.node,
 		Group:         groupConfig(s.config.Groups, s.config.Log),
@@ -227,30 +194,29 @@ func (s *Server) openCoordinator(reach remote.Config) (err error) {
 		ProducerIDs:   s.producerIDs,
 		Complete:      s.markers.Complete,
 		Shares:        &remote.ShareStates{Config: reach},
-		CreateTopics:  s.control,
+		CreateTopics:  s.control.Do,
 		Keeps:         s.guard.keeps,
 		Bounds:        s.bounds,
-		ClockAgreed:   s.clockAgreed,
-		CorrectTime:   s.clocks.Corrected,
+		ClockAgreed:   s.nodes.ClockAgreed,
+		CorrectTime:   s.nodes.CorrectTime,
 		CommitTimeout: coordinator.DefaultCommitTimeout,
 		Logger:        s.logger,
 	})
 	return err
 }
 
-// watchBrokers creates the parts that follow the leaders and the members of the cluster.
-func (s *Server) watchBrokers(leaders *leadership.Table) {
+// openBackground creates the parts that follow the leaders, the members and the disk, and those that work
+// without a client.
+func (s *Server) openBackground() error {
 	s.leaders = leadership.New(leadership.Config{
-		Table:      leaders,
-		Host:       s.host,
-		Peers:      s.peers,
-		Relay:      s.relay,
-		Machine:    s.machine,
-		Metadata:   s.metadata,
-		Controller: s.controller,
-		Replicas:   s.manager,
-		Health:     s.storage.health,
-		Logger:     s.logger,
+		Table:    s.leaderTable,
+		Nodes:    s.nodes,
+		Host:     s.host,
+		Peers:    s.peers,
+		Machine:  s.machine,
+		Metadata: s.metadata,
+		Replicas: s.manager,
+		Logger:   s.logger,
 	})
 	s.members = membership.New(membership.Config{
 		Node:     s.identity,
@@ -258,26 +224,16 @@ func (s *Server) watchBrokers(leaders *leadership.Table) {
 		Peers:    s.peers,
 		Metadata: s.metadata,
 		Replicas: s.manager,
-		Outages:  s.leaders.Outages,
+		Outages:  s.nodes,
 		Watch:    s.machine.Watch,
 		Control:  s.controller.Do,
-		Serving:  s.isReady,
+		Serving:  s.stage.isReady,
 	})
-}
-
-// control sends a request of the broker itself to the controller.
-func (s *Server) control(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return s.leaders.Control.Do(ctx, req)
-}
-
-// recentMetadata is leadership.Contact.Recent.
-func (s *Server) recentMetadata(ctx context.Context) error { return s.leaders.Contact.Recent(ctx) }
-
-// staleMetadata says whether the node may have missed changes of the metadata.
-func (s *Server) staleMetadata() bool { return !s.isReady() || s.leaders.Contact.Stale() }
-
-// leadershipChanged tells the rest of the node that a local replica has another leader.
-func (s *Server) leadershipChanged(id raft.GroupID, l raft.Leadership) {
-	s.leaders.Changed(id, l)
-	s.members.LeadershipChanged(id, l)
+	s.reporter = nodes.NewReporter(nodes.Config{
+		Table: s.nodes, Peers: s.peers, Replicas: s.leaders.OwnReplicas, LeadsAny: s.leaders.LeadsAny,
+		Now: time.Now, Logger: s.logger,
+	})
+	s.storage.health, s.scheduler, s.lastHour = s.newMonitor(), s.newScheduler(), s.newHistory()
+	s.openRecovery()
+	return nil
 }

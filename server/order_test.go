@@ -167,7 +167,7 @@ func TestSettlementsAndPublishesWaitForEachOtherThroughFailovers(t *testing.T) {
 		d.wantDelivery(c, "job")
 		d.wantDelivery(c, "job")
 
-		d.must(d.nodes[0].leaders.Contact.Confirm(t.Context()))
+		d.must(d.nodes[0].contact.Confirm(t.Context()))
 		d.silent.Store(3)
 		c.Write(amqpclient.Message{Key: results}.Frames(1))
 		c.Send(1, &amqp.BasicAck{Tag: 1})

@@ -10,6 +10,7 @@ import (
 	"balsa/raft"
 	"balsa/server/config"
 	"balsa/server/internal/leadership"
+	"balsa/server/internal/nodes"
 	"balsa/server/peer"
 )
 
@@ -46,21 +47,30 @@ func (s *Server) openHost() error {
 		}
 		return err
 	}
-	s.host, s.relay = host, leadership.NewRelay(host, host.Alive)
-	s.services = &heldServices{Transport: s.relay}
-	s.peers = peer.NewWithState(s.services, peer.State{
-		Process: host.Incarnation,
+	s.host = host
+	for _, p := range s.config.Peers {
+		host.Connect(raft.NodeID(p.ID))
+	}
+	s.stage.opened = host.Opening()
+	return nil
+}
+
+// openPeers creates the table of the nodes, the calls between them, and the table of their leaderships.
+func (s *Server) openPeers() error {
+	s.nodes = nodes.NewTable(s.host, s.metadata, s.machine.Image)
+	s.transport = nodes.NewTransport(s.host, s.nodes)
+	s.peers = peer.NewWithState(s.transport, peer.State{
+		Process: s.host.Incarnation,
 		Leadership: func() raft.Leadership {
 			l, _ := s.machine.WatchLeadership()
 			return l
 		},
 		Version:      func() uint64 { return s.machine.Image().Version },
-		Started:      s.isReady,
+		Started:      s.stage.isReady,
 		AwaitVersion: func(ctx context.Context, version uint64) { _, _ = s.machine.WaitVersion(ctx, version) },
 	}, s.logger)
-	for _, p := range s.config.Peers {
-		s.host.Connect(raft.NodeID(p.ID))
-	}
+	s.leaderTable = leadership.NewTable(s.node, s.machine.Image)
+	s.contact = leadership.NewContact(s.peers, s.metadata, s.machine, s.nodes, s.logger)
 	return nil
 }
 

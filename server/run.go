@@ -12,6 +12,7 @@ import (
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/nodes"
 )
 
 // leaderWait is how long a starting broker waits for its partitions to have leaders before it
@@ -34,7 +35,6 @@ type stages struct {
 	ready      chan struct{} // closed when the broker serves clients
 	rejoin     chan struct{} // gets the order of `balsa cluster recover` to give the data directory up
 	refusing   atomic.Bool   // see refuseWhileStarting
-	stopping   atomic.Bool   // Run hands the leaderships over
 
 	definitions      *rabbitmq.Plan // nil without config.AMQPDefinitions
 	triedDefinitions chan struct{}  // closed when the first attempt to load them has ended
@@ -76,7 +76,7 @@ func (s *Server) Run(ctx context.Context) error {
 	err := s.serve(serving, background, asked)
 
 	s.logger.Info("stopping")
-	s.stage.stopping.Store(true)
+	s.nodes.SetStage(nodes.Stopping)
 	grace, cancel := context.WithTimeout(background, s.config.ShutdownGrace)
 	defer cancel()
 	var answering sync.WaitGroup
@@ -110,7 +110,8 @@ func (s *Server) startBackground(background context.Context, wg *sync.WaitGroup)
 	wg.Go(func() { s.manager.Run(background) })
 	wg.Go(func() { s.manager.RunCleaner(background) })
 	wg.Go(func() { s.leaders.Run(background, s.stage.ready) })
-	wg.Go(func() { s.clocks.Run(background) })
+	wg.Go(func() { s.reporter.Run(background) })
+	wg.Go(func() { s.stage.whenReady(background, s.contact.Run) })
 	wg.Go(func() { s.members.Run(background) })
 	wg.Go(func() { s.remote.Queues.Run(background) })
 	wg.Go(func() { s.storage.disk.Run(background) })
@@ -128,8 +129,8 @@ func (s *Server) startBackground(background context.Context, wg *sync.WaitGroup)
 	wg.Go(func() { s.warnOfPlainSchedules(background) })
 	wg.Go(func() { s.warnOfUnsyncedTopics(background) })
 	wg.Go(func() { s.loadDefinitions(background) })
-	wg.Go(func() { s.runSchedules(background) })
-	wg.Go(func() { s.runHistory(background) })
+	wg.Go(func() { s.stage.whenReady(background, s.scheduler.Run) }) // a starting node replays old metadata
+	wg.Go(func() { s.stage.whenReady(background, s.lastHour.Run) })
 	wg.Go(func() { s.frontEnds.push.Run(background) })
 	wg.Go(func() { s.frontEnds.amqp.Run(background) })
 }
@@ -173,6 +174,8 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 		return err
 	}
 	close(s.stage.joined)
+	s.reporter.Look()
+	s.reporter.Exchange(starting) // or replicas that have to join would count as in sync
 	s.leaders.Learn(starting, leaderWait)
 	if err := s.archive.AwaitStart(starting, leaderWait); err != nil {
 		return err
@@ -186,6 +189,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	s.warnUnguarded()
 	stopRefusing()
 	s.serveClients()
+	s.nodes.SetStage(nodes.Serving)
 	close(s.stage.ready)
 	s.logger.Info("serving", "addr", s.Addr(), "node", s.node, "brokers", len(s.Image().Brokers))
 	select {
@@ -205,9 +209,18 @@ func await(ctx context.Context, done <-chan struct{}) {
 	}
 }
 
-func (s *Server) isReady() bool {
+// whenReady calls run once the broker serves clients, unless ctx ends first.
+func (s *stages) whenReady(ctx context.Context, run func(context.Context)) {
 	select {
-	case <-s.stage.ready:
+	case <-s.ready:
+		run(ctx)
+	case <-ctx.Done():
+	}
+}
+
+func (s *stages) isReady() bool {
+	select {
+	case <-s.ready:
 		return true
 	default:
 		return false

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"time"
 
 	"balsa/internal/rules/schedule"
@@ -9,17 +8,6 @@ import (
 	"balsa/server/internal/scheduler"
 	"balsa/server/metrics"
 )
-
-// runSchedules sends the ticks of schedules until ctx ends. It begins when the broker serves clients,
-// because a starting node replays old metadata.
-func (s *Server) runSchedules(ctx context.Context) {
-	select {
-	case <-s.stage.ready:
-	case <-ctx.Done():
-		return
-	}
-	s.scheduler.Run(ctx)
-}
 
 func (s *Server) newScheduler() *scheduler.Scheduler {
 	return scheduler.New(scheduler.Config{
@@ -35,7 +23,7 @@ func (s *Server) newScheduler() *scheduler.Scheduler {
 		Blocked:     s.guard.scheduleBlocked,
 		ZoneSources: schedule.ZoneSources(),
 		Now:         time.Now,
-		ClockAgreed: s.clockAgreed,
+		ClockAgreed: s.nodes.ClockAgreed,
 		Logger:      s.logger,
 	})
 }

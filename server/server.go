@@ -14,6 +14,7 @@ import (
 	"balsa/internal/rules/bounds"
 	"balsa/internal/throttle"
 	"balsa/log/journal"
+	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/cluster"
@@ -22,12 +23,12 @@ import (
 	"balsa/server/coordinator"
 	"balsa/server/gateway"
 	"balsa/server/internal/archiver"
-	"balsa/server/internal/clocks"
 	"balsa/server/internal/health"
 	"balsa/server/internal/history"
 	"balsa/server/internal/initial"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
+	"balsa/server/internal/nodes"
 	"balsa/server/internal/queuestate"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
@@ -55,17 +56,17 @@ type Server struct {
 	storage  storage
 
 	// The cluster.
-	host       *raft.Host
-	relay      *leadership.RelayTransport
-	services   *heldServices
-	peers      *peer.Peers // typed calls to the other brokers, over relay and host
-	machine    *cluster.Machine
-	resolver   *cluster.Resolver
-	metadata   *raft.Metadata
-	controller *controller.Controller
-	leaders    *leadership.View
-	members    *membership.Members
-	clocks     *clocks.Watch
+	host        *raft.Host
+	machine     *cluster.Machine
+	resolver    *cluster.Resolver
+	metadata    *raft.Metadata
+	nodes       *nodes.Table
+	transport   *nodes.Transport
+	peers       *peer.Peers // typed calls to the other brokers, over transport
+	leaderTable *leadership.Table
+	contact     *leadership.Contact
+	controller  *controller.Controller
+	control     *leadership.AwaitingController // for the requests of clients, and of the broker itself
 
 	// Partitions, groups and transactions.
 	manager     *partition.Manager
@@ -74,6 +75,9 @@ type Server struct {
 	markers     *remote.Markers
 	remote      remote.Services
 	queueStates *queuestate.Service
+	leaders     *leadership.View
+	members     *membership.Members
+	reporter    *nodes.Reporter
 	scheduler   *scheduler.Scheduler
 	lastHour    *history.Node
 
@@ -89,6 +93,7 @@ type Server struct {
 // storage is the data directory, with the parts that all its logs share.
 type storage struct {
 	lock    io.Closer
+	fs      vfs.FS // that of the platform, or trash
 	disk    *resources.Disk
 	health  *health.Monitor
 	logs    *health.WatchedFS
@@ -141,7 +146,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	s.stage.rejoin = make(chan struct{}, 1)
 	s.stage.definitions, s.stage.triedDefinitions = definitions, make(chan struct{})
 	s.machine.Observe(s.guard.logins)
-	s.scheduler = s.newScheduler()
+	s.bounds = s.newBounds()
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -176,7 +181,7 @@ func (s *Server) Leader(topic cluster.TopicID, p int32) raft.Leadership {
 }
 
 // Alive reports whether a broker answers.
-func (s *Server) Alive(node raft.NodeID) bool { return s.leaders.Alive(node) }
+func (s *Server) Alive(node raft.NodeID) bool { return s.nodes.Alive(node) }
 
 // InService reports whether a broker answers and its replica of a partition is in service.
 func (s *Server) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool {

@@ -50,8 +50,8 @@ func (s *Server) sessionKey(user string) []byte {
 
 // askForLogout implements sessions.Config.Others. A node that does not answer asks by itself later.
 func (s *Server) askForLogout(ctx context.Context, q sessions.LogoutRequest) (ended, sure bool) {
-	sure = s.isReady()
-	peer.CallEach(ctx, s.peers, s.leaders.Brokers(), logoutsService, logoutRequest(q),
+	sure = s.stage.isReady()
+	peer.CallEach(ctx, s.peers, s.nodes.Brokers(), logoutsService, logoutRequest(q),
 		func(_ raft.NodeID, answer loggedOut, err error) {
 			ended = ended || err == nil && bool(answer)
 		})

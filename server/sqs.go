@@ -43,7 +43,7 @@ func (s *Server) openSQS() error {
 		Topic:         topics.find,
 		Length:        s.sqsLength,
 		Receiving:     s.sqsWorker(new(access.Cache)),
-		Isolation:     s.leaders.Contact,
+		Isolation:     s.contact,
 		Forward:       s.forwardSQS,
 		Strangers:     s.newAudit(),
 		DiskEncrypted: s.config.SQSDiskEncrypted,
@@ -115,7 +115,7 @@ func (s *Server) mayDescribe(cache *access.Cache) func(caller access.Caller, act
 	return func(caller access.Caller, action, queue string) bool {
 		rights := cache.Rights(caller, s.guard.authorizer(), s.Image())
 		if !rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, queue) &&
-			s.leaders.Contact.Confirm(context.Background()) == nil { // the ACL may be new
+			s.contact.Confirm(context.Background()) == nil { // the ACL may be new
 			rights = cache.Rights(caller, s.guard.authorizer(), s.Image())
 		}
 		if rights.Need(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, queue) {

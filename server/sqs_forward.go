@@ -44,16 +44,16 @@ func (r *sqsResponse) Fields(f *peer.Fields) { f.JSON(r) }
 
 // forwardSQS implements sqs.Config.Forward.
 func (s *Server) forwardSQS(w http.ResponseWriter, r *http.Request, body []byte) bool {
-	if _, forwarded := w.(*httpserver.Recording); forwarded || !s.storage.health.Withdrawn() {
+	if _, forwarded := w.(*httpserver.Recording); forwarded || !s.nodes.Withdrawn() {
 		return false
 	}
 	request := sqsRequest{
 		ID: rand.Uint64(), Method: r.Method, Host: r.Host, URI: r.URL.RequestURI(), Header: r.Header, Body: body,
 		Client: r.RemoteAddr, TLS: r.TLS != nil,
 	}
-	brokers := s.leaders.Brokers()
+	brokers := s.nodes.Brokers()
 	for _, i := range rand.Perm(len(brokers)) {
-		if brokers[i] == s.node || !s.host.Accepts(brokers[i]) {
+		if brokers[i] == s.node || !s.nodes.Serves(brokers[i], peer.SQS) {
 			continue
 		}
 		response, err := peer.Call(r.Context(), s.peers, brokers[i], sqsService, request)
@@ -80,7 +80,7 @@ func (s *Server) serveForwardedSQS(ctx context.Context, _ raft.NodeID, q sqsRequ
 	switch {
 	case !s.trustsPeers(): // ACLs may depend on the client's host
 		return response, gateway.ErrUntrusted
-	case !s.isReady():
+	case !s.stage.isReady():
 		return response, errors.New(s.unavailable())
 	case q.Cancel:
 		if cancel, ok := s.frontEnds.forwarded.Load(q.ID); ok {

@@ -10,13 +10,13 @@ import (
 type Service[Q, A any] uint8
 
 // The services of a broker. The numbers are sent to other brokers, so they never change, and the
-// number of a removed service is not used again. 0 and 255 belong to package raft. 5, 8 and 9 were
-// used by early versions. Numbers stay below 127, see enveloped.
+// number of a removed service is not used again. 0 and 255 belong to package raft. 5, 8, 9 and 60
+// are retired. Numbers stay below 127, see enveloped.
 const (
 	Controller   = 1  // runs a controller request on the leader of the metadata
 	Leaders      = 2  // announces the partitions that a broker leads, or asks for them
 	Metadata     = 3  // waits until a broker has a version of the metadata
-	Outages      = 4  // exchanges the replicas that are out of service
+	Outages      = 4  // exchanges the replicas that are out of service, with release 0.5
 	Elections    = 6  // hands partitions over to their preferred leaders
 	Quorum       = 7  // describes the metadata group
 	Markers      = 10 // writes transaction markers
@@ -29,11 +29,10 @@ const (
 	Features     = 17 // names the features that a broker supports
 	Requests     = 18 // runs a Kafka request on behalf of a client of another broker
 	Extents      = 19 // tells which offsets the partitions have that a broker leads
-	Laggards     = 20 // tells which followers are behind in the partitions that a broker leads
-	InSync       = 21 // as Laggards, and confirms that replicas have caught up
+	InSync       = 21 // tells which followers are behind a broker, and confirms that others have caught up
 	Archive      = 22 // tells a broker's standing with the archive, and what it has backed up
 	ReadIndex    = 26 // tells the controller's version of the metadata, confirmed by a majority
-	Hearsay      = 27 // tells which of some brokers a broker hears, and what they lead
+	Hearsay      = 27 // tells whom a broker hears, and what they lead, while release 0.5 runs
 	Relay        = 28 // passes a call on to a broker that the caller does not reach
 	Relayed      = 29 // answers a call that was passed on
 	Logouts      = 30 // reports the logout of a session of the console, or asks for one
@@ -49,7 +48,7 @@ const (
 	Replies = 40 // passes direct replies of AMQP to their requesters
 	Holders = 41 // tells whether a connection or a consumer of AMQP still exists
 
-	Health = 42 // exchanges the conditions of two brokers' disks
+	Health = 42 // exchanges the conditions of two brokers' disks, with release 0.5
 	SQS    = 43 // answers a request of an SQS client that a withdrawn broker has forwarded
 
 	Recover      = 44 // plans or carries out a recovery from a lost majority
@@ -69,8 +68,13 @@ const (
 
 	Accept = 54 // as Credit, with the consumer's acknowledgements
 
-	Clock = 60 // tells the time of a broker's system clock
+	Report = 61 // exchanges what two brokers say about themselves
 )
+
+// Laggards is the number of a service that no broker offers.
+//
+// Deprecated: use InSync.
+const Laggards = 20
 
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
 type rules struct {
@@ -103,7 +107,6 @@ var services = [...]rules{
 	Features:     {"Features", 2 * time.Second, small, liveProcess},
 	Requests:     {"Requests", 5 * time.Minute, whole, callersMetadata},
 	Extents:      {"Extents", time.Second, small, liveProcess},
-	Laggards:     {"Laggards", time.Second, small, liveProcess},
 	InSync:       {"InSync", time.Second, lists, liveProcess},
 	Archive:      {"Archive", time.Second, small, liveProcess},
 	ReadIndex:    {"ReadIndex", 3 * time.Second, small, fenced},
@@ -143,14 +146,14 @@ var services = [...]rules{
 
 	Accept: {"Accept", 10 * time.Second, lists, liveProcess},
 
-	Clock: {"Clock", time.Second, small, liveProcess},
+	Report: {"Report", 2 * time.Second, lists, liveProcess},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the
 // work of clients. The other services judge brokers, for which a broken link must show.
 func MayRelay(number uint8) bool {
 	switch number % enveloped {
-	case Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
+	case Leaders, Markers, Transactions, ShareStates, DeadLetters, Floors, Requests, Extents,
 		HistoryReport, HistoryRound, HistoryCopy, Workers, Replies, Holders, Traffic, Census,
 		QueueStates, Renewal, Credit, Push, Lease, Accept:
 		return true

@@ -46,8 +46,6 @@ type Config struct {
 	// Replicas returns the replicas of the node. It is not called before Run or Status.
 	Replicas func() replica.Source
 	Logger   *slog.Logger
-	// ClockAgreed allows deletions from the archive, and the markers that date them. It may be nil.
-	ClockAgreed timers.Agreement
 	// Joining says that the data directory is new, and its node joins a cluster.
 	Joining bool
 	Notice  string // about the archive's place, for Status; may be empty
@@ -62,6 +60,8 @@ type Cluster struct {
 	Registered func(context.Context) error
 	// RaiseFeature switches cluster.FeatureArchive on.
 	RaiseFeature func(context.Context) error
+	// ClockAgreed allows deletions from the archive, and the markers that date them. It may be nil.
+	ClockAgreed timers.Agreement
 }
 
 // Archiver is safe for concurrent use.

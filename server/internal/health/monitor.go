@@ -1,8 +1,7 @@
-// Package health decides whether this node's disk works, and knows the verdicts of the other nodes.
-// Leadership, the front ends and all reports read this one state (docs/internals/adr/0038-health.md).
+// Package health judges this node's disk, and puts the result into the node's report. Leadership, the front
+// ends and the commands all read it there (docs/internals/adr/0038-health.md).
 //
-// Only the probe touches the disk, so all methods answer while it hangs. They are safe for concurrent
-// use. Healthy nodes send no messages.
+// Only the probe touches the disk, so all methods answer while it hangs. They are safe for concurrent use.
 package health
 
 import (
@@ -11,14 +10,12 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"balsa/internal/rules/nodestate"
 	"balsa/internal/timers"
 	"balsa/log/vfs"
-	"balsa/raft"
-	"balsa/server/peer"
+	"balsa/server/internal/nodes"
 )
 
 const (
@@ -26,11 +23,9 @@ const (
 	probeInterval = time.Second
 	// aloneInterval replaces probeInterval on a single node, which has nobody to hand over to.
 	aloneInterval = 10 * time.Second
-	// reportAge is how long the report of another node is valid.
-	reportAge = 4 * time.Second
+	// exchangeTimeout is how long a check waits for the reports of the other nodes.
+	exchangeTimeout = time.Second
 )
-
-const healthService peer.Service[report, report] = peer.Health
 
 // Config configures a Monitor. All fields are required.
 type Config struct {
@@ -46,58 +41,30 @@ type Config struct {
 	DamagedMetadata func() bool
 	// Recheck is partition.Manager.CheckAllFiles. It is called when required files have come back.
 	Recheck func()
-	Peers   *peer.Peers
-	Brokers func() []raft.NodeID
-	Voters  func() []raft.NodeID // of the metadata
-	// Withdraw is called when Monitor.Withdrawn has changed. It must not touch the disk.
+	Nodes   *nodes.Table
+	// Exchange is nodes.Reporter.Exchange.
+	Exchange func(context.Context)
+	// Withdraw is called when nodes.Table.Withdrawn has changed. It must not touch the disk.
 	Withdraw func(withdrawn bool)
 	Logger   *slog.Logger
 }
 
 // Monitor watches the disk of one node.
 type Monitor struct {
-	config    Config
-	withdrawn atomic.Bool
-	overdue   bool       // a write was overdue at the last check; only check uses it
-	files     identities // only probe uses it
+	config Config
+	files  identities // only probe uses it
 
-	mu        sync.Mutex // guards the fields below
-	probes    probes
-	failures  failures
-	condition nodestate.Condition
-	heard     map[raft.NodeID]heard
+	// Only check uses these:
+	overdue bool // a write was overdue at the last check
+	disk    nodes.Disk
+
+	mu       sync.Mutex // guards the fields below
+	probes   probes
+	failures failures
 }
 
-type heard struct {
-	report
-	at time.Time
-}
-
-// New returns a Monitor that answers the other nodes.
-func New(c Config) *Monitor {
-	m := &Monitor{config: c, heard: map[raft.NodeID]heard{}}
-	peer.Handle(c.Peers, healthService, func(_ context.Context, from raft.NodeID, r report) (report, error) {
-		m.record(from, r)
-		return m.report(), nil
-	})
-	return m
-}
-
-// Of returns the condition of a node's disk. It is Healthy for a node that has reported nothing lately.
-func (m *Monitor) Of(node raft.NodeID) nodestate.Condition {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if node == m.config.Peers.Node() {
-		return m.condition
-	}
-	if h := m.heard[node]; time.Since(h.at) < reportAge {
-		return h.Condition
-	}
-	return nodestate.Healthy
-}
-
-// Withdrawn reports whether this node has left its Raft groups, and sends its clients to other nodes.
-func (m *Monitor) Withdrawn() bool { return m.withdrawn.Load() }
+// New returns a Monitor. Start Run as well.
+func New(c Config) *Monitor { return &Monitor{config: c} }
 
 // NeedsRestart reports whether required files were replaced by others. The node still has the former ones
 // open, so it stays withdrawn.
@@ -114,7 +81,8 @@ func (m *Monitor) Run(ctx context.Context) {
 	wg.Go(func() { timers.Every(ctx, checkInterval, func() { m.check(ctx) }) })
 	var succeeded time.Time // zero after a probe that has failed
 	timers.Every(ctx, probeInterval, func() {
-		if len(m.config.Brokers()) > 1 || time.Since(succeeded) >= aloneInterval || m.config.Logs.latest.Load() != nil {
+		alone := len(m.config.Nodes.Brokers()) <= 1
+		if !alone || time.Since(succeeded) >= aloneInterval || m.config.Logs.latest.Load() != nil {
 			if succeeded = (time.Time{}); m.probe() {
 				succeeded = time.Now()
 			}
@@ -150,18 +118,18 @@ func (m *Monitor) probe() bool {
 		m.failures = failures{}
 		m.config.Logs.latest.Store(nil)
 	}
-	return err == nil && m.probes.took[0] <= hangLimit && f.lasting == nil
+	return err == nil && m.probes.took[0] <= nodes.HangLimit && f.lasting == nil
 }
 
 // check updates the condition, and tells the other nodes of a fault or its end.
 func (m *Monitor) check(ctx context.Context) {
 	m.mu.Lock()
-	p, f, was := m.probes, m.failures, m.condition
+	p, f := m.probes, m.failures
 	m.mu.Unlock()
+	was := m.disk.Condition
 	is := m.judge(&p, &f, was)
-	m.mu.Lock()
-	m.condition = is
-	m.mu.Unlock()
+	m.disk.Condition, m.disk.Slowest, m.disk.Fastest = is, p.slowest(time.Now()), p.fastest()
+	m.config.Nodes.SetDisk(m.disk)
 	switch {
 	case is == was, is == nodestate.Full, is == nodestate.Damaged, is == nodestate.DamagedMetadata:
 		// whoever finds these logs them
@@ -177,18 +145,18 @@ func (m *Monitor) check(ctx context.Context) {
 	case was != nodestate.Full:
 		m.config.Logger.Info("the disk is healthy again", "dir", m.config.Dir)
 	}
-	if is != nodestate.Healthy || is != was || p.fastest() >= slowLimit {
-		m.exchange(ctx)
-		self, all := m.config.Peers.Node(), m.others()
-		all[self] = m.report()
-		m.withdraw(shouldWithdraw(self, m.Withdrawn(), m.config.Voters(), all))
+	if is != nodestate.Healthy || is != was || p.fastest() >= nodes.SlowLimit {
+		within, cancel := context.WithTimeout(ctx, exchangeTimeout)
+		defer cancel()
+		m.config.Exchange(within)
+		m.withdraw(m.config.Nodes.ShouldWithdraw(time.Now()))
 	}
 }
 
 func (m *Monitor) judge(p *probes, f *failures, was nodestate.Condition) nodestate.Condition {
 	// Two checks must find an overdue write, because each write seems so just after a pause of the process.
-	overdue := p.pending(time.Now()) > hangLimit || m.config.Stalled()
-	hangs := overdue && m.overdue || was == nodestate.Hung && p.took[0] > hangLimit
+	overdue := p.pending(time.Now()) > nodes.HangLimit || m.config.Stalled()
+	hangs := overdue && m.overdue || was == nodestate.Hung && p.took[0] > nodes.HangLimit
 	m.overdue = overdue
 	switch failure := p.failure(); {
 	case failure.Broken():
@@ -197,7 +165,7 @@ func (m *Monitor) judge(p *probes, f *failures, was nodestate.Condition) nodesta
 		return nodestate.Hung
 	case m.config.Full():
 		return nodestate.Full
-	case isSlow(p.fastest(), was == nodestate.Slow, m.others()):
+	case m.config.Nodes.IsSlow(p.fastest(), was == nodestate.Slow, time.Now()):
 		return nodestate.Slow
 	case m.config.DamagedMetadata():
 		return nodestate.DamagedMetadata
@@ -210,47 +178,14 @@ func (m *Monitor) judge(p *probes, f *failures, was nodestate.Condition) nodesta
 }
 
 func (m *Monitor) withdraw(withdrawn bool) {
-	if m.withdrawn.Swap(withdrawn) == withdrawn {
+	if m.disk.Withdrawn == withdrawn {
 		return
 	}
+	m.disk.Withdrawn = withdrawn
+	m.config.Nodes.SetDisk(m.disk)
 	if m.config.Withdraw(withdrawn); withdrawn {
 		m.config.Logger.Warn("this node withdraws from the cluster because of its disk, and sends its clients away")
 	} else {
 		m.config.Logger.Info("this node returns to the cluster")
 	}
-}
-
-// exchange sends this node's report to all others, and records theirs.
-func (m *Monitor) exchange(ctx context.Context) {
-	record := func(node raft.NodeID, r report, err error) {
-		if err == nil || errors.Is(err, peer.ErrNoService) { // an earlier release counts as healthy
-			m.record(node, r)
-		}
-	}
-	peer.CallEach(ctx, m.config.Peers, m.config.Brokers(), healthService, m.report(), record)
-}
-
-func (m *Monitor) report() report {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return report{m.condition, m.probes.slowest(time.Now()), m.probes.fastest()}
-}
-
-func (m *Monitor) record(node raft.NodeID, r report) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.heard[node] = heard{r, time.Now()}
-}
-
-// others returns the valid reports of the other nodes.
-func (m *Monitor) others() map[raft.NodeID]report {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	reports := map[raft.NodeID]report{}
-	for node, h := range m.heard {
-		if time.Since(h.at) < reportAge {
-			reports[node] = h.report
-		}
-	}
-	return reports
 }

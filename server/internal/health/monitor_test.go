@@ -15,7 +15,8 @@ import (
 	"balsa/internal/rules/nodestate"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/peer/peertest"
+	"balsa/server/internal/nodes"
+	"balsa/server/internal/nodes/nodestest"
 )
 
 type testNode struct {
@@ -31,10 +32,16 @@ func withNodes(t *testing.T, name string, test func(*testing.T, []testNode)) {
 			defer running.Wait()
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			var network peertest.Network
-			var nodes []testNode
-			ids, never := func() []raft.NodeID { return []raft.NodeID{1, 2, 3} }, func() bool { return false }
-			for _, id := range ids() {
+			var all []testNode
+			cluster, never := nodestest.New(3, 3), func() bool { return false }
+			for id := range raft.NodeID(3) {
+				links, logger := cluster.Start(id+1), slog.New(slog.DiscardHandler)
+				table := nodes.NewTable(links, links, cluster.Image)
+				reporter := nodes.NewReporter(nodes.Config{
+					Table: table, Peers: links.Peers, Replicas: func() (none nodes.Replicas) { return none },
+					LeadsAny: never, Now: time.Now, Logger: logger,
+				})
+				running.Go(func() { reporter.Run(ctx) })
 				disk := vfs.Injected(vfs.NewMem())
 				if err := disk.MkdirAll("/data/logs"); err != nil {
 					t.Fatal(err)
@@ -47,14 +54,13 @@ func withNodes(t *testing.T, name string, test func(*testing.T, []testNode)) {
 						return damaged
 					},
 					FS: disk, Dir: "/data", Required: []string{"logs"}, Full: never, Stalled: never, Damaged: never,
-					Peers: network.Node(id), Brokers: ids, Voters: ids, Withdraw: func(bool) {},
-					Logger: slog.New(slog.DiscardHandler),
+					Nodes: table, Exchange: reporter.Exchange, Withdraw: func(bool) {}, Logger: logger,
 				})
-				nodes = append(nodes, testNode{m, disk})
+				all = append(all, testNode{m, disk})
 				running.Go(func() { m.Run(ctx) })
 			}
 			time.Sleep(10 * probeInterval)
-			test(t, nodes)
+			test(t, all)
 		})
 	})
 }
@@ -63,11 +69,11 @@ func withNodes(t *testing.T, name string, test func(*testing.T, []testNode)) {
 func wantFirst(t *testing.T, nodes []testNode, want nodestate.Condition, withdrawn bool) {
 	t.Helper()
 	for i, n := range nodes {
-		if got := n.Of(1); got != want {
+		if got := n.config.Nodes.Disk(1, time.Now()); got != want {
 			t.Errorf("node %d says %q, want %q", i+1, got, want)
 		}
 	}
-	if nodes[0].Withdrawn() != withdrawn {
+	if nodes[0].config.Nodes.Withdrawn() != withdrawn {
 		t.Errorf("withdrawn: %t", !withdrawn)
 	}
 }

@@ -18,8 +18,6 @@ import (
 const probeFile = "disk-probe"
 
 const (
-	// hangLimit is how long a probe may take before the disk counts as hung.
-	hangLimit = 5 * time.Second
 	// failLimit is the number of failed probes in a row after which the disk counts as broken.
 	failLimit = 3
 	// probeWindow is the number of probes that show the disk's speed.

@@ -13,7 +13,9 @@ import (
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/controller"
+	"balsa/server/handler"
 	"balsa/server/internal/facts"
+	"balsa/server/internal/nodes"
 	"balsa/server/peer"
 )
 
@@ -22,9 +24,18 @@ import (
 // the client's next request succeeds on any broker.
 type AwaitingController struct {
 	controller *controller.Controller
-	view       *View
+	peers      *peer.Peers
+	leaders    *Table
+	nodes      *nodes.Table
 	apis       map[kmsg.Key]facts.API
-	absences   absences
+}
+
+// NewAwaitingController returns an AwaitingController that answers the other brokers.
+func NewAwaitingController(
+	c *controller.Controller, peers *peer.Peers, leaders *Table, table *nodes.Table,
+) *AwaitingController {
+	peer.Handle(peers, metadataService, serveMetadata)
+	return &AwaitingController{controller: c, peers: peers, leaders: leaders, nodes: table, apis: handler.Facts()}
 }
 
 // electionWait bounds how long a response is held back. Without a majority there is no election.
@@ -72,7 +83,7 @@ func (c *AwaitingController) DoFor(ctx context.Context, by acl.Principal, req km
 		if !c.awaitEverywhere(ctx) && binds(req) {
 			timers.Sleep(ctx, time.Until(expiry)) // until then, Contact.Recent lets a broker use its old bindings
 		}
-		c.view.await(ctx, c.groups(created))
+		c.leaders.await(ctx, c.groups(created))
 	}
 	return resp, nil
 }
@@ -112,14 +123,11 @@ func (v *metadataVersion) RequiredMetadata(uint64) uint64 { return uint64(*v) }
 // awaitEverywhere waits until all live brokers have this broker's version of the metadata, or ctx
 // ends. It reports whether each broker has answered, or has long been absent.
 func (c *AwaitingController) awaitEverywhere(ctx context.Context) bool {
-	v := c.view
-	alive := slices.DeleteFunc(v.Brokers(), func(n raft.NodeID) bool { return !v.host.Alive(n) })
-	current := map[raft.NodeID]bool{v.node: true}
-	peer.CallEach(ctx, v.peers, alive, metadataService, metadataVersion(v.Image().Version),
+	heard := slices.DeleteFunc(c.nodes.Brokers(), func(n raft.NodeID) bool { return !c.nodes.Hears(n) })
+	current := map[raft.NodeID]bool{c.peers.Node(): true}
+	peer.CallEach(ctx, c.peers, heard, metadataService, metadataVersion(c.controller.Machine.Image().Version),
 		func(n raft.NodeID, _ peer.Empty, err error) { current[n] = err == nil })
-	return !slices.ContainsFunc(v.Brokers(), func(n raft.NodeID) bool {
-		return !current[n] && (v.Alive(n) || !c.absences.lasts(n))
-	})
+	return !slices.ContainsFunc(c.nodes.Brokers(), func(n raft.NodeID) bool { return !current[n] && !c.nodes.Gone(n) })
 }
 
 // serveMetadata has nothing to do: package peer has waited for the version.
@@ -130,7 +138,7 @@ func serveMetadata(context.Context, raft.NodeID, metadataVersion) (peer.Empty, e
 // groups returns the Raft groups of the topics. A topic that was only validated does not exist and
 // has none.
 func (c *AwaitingController) groups(topics []string) []raft.GroupID {
-	image := c.view.Image()
+	image := c.controller.Machine.Image()
 	var ids []raft.GroupID
 	for _, name := range topics {
 		t := image.TopicsByName[name]

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/rules/nodestate"
 	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/nodes"
 )
 
 const (
@@ -33,13 +33,10 @@ const (
 // its share back. hand_over.go has the moves away from this node.
 type balancer struct {
 	node   raft.NodeID
-	host   *raft.Host
+	nodes  *nodes.Table
 	groups func() []*raft.Group
 	image  func() *cluster.Image
-	disk   func(raft.NodeID) nodestate.Condition
 	logger *slog.Logger
-
-	records records
 
 	mu     sync.Mutex                 // guards failed; elections that administrators request run beside the balancer
 	failed map[raft.GroupID]time.Time // the time of each group's last transfer, if that failed
@@ -56,7 +53,7 @@ func (b *balancer) failedWithin(id raft.GroupID, d time.Duration) bool {
 func (b *balancer) run(ctx context.Context) {
 	timers.Every(ctx, balanceInterval, func() {
 		moved := b.toPreferred(ctx, func(_ raft.GroupID, preferred raft.NodeID) bool {
-			return b.records.of(preferred).stable(time.Now())
+			return b.nodes.Stable(preferred, time.Now())
 		})
 		if moved > 0 {
 			b.logger.Info("returned leaderships to their preferred leaders", "partitions", moved)
@@ -68,8 +65,8 @@ func (b *balancer) run(ctx context.Context) {
 func (b *balancer) toPreferred(ctx context.Context, wanted func(raft.GroupID, raft.NodeID) bool) int {
 	return b.transfer(ctx, transferConcurrency, func(g *raft.Group, replicas []raft.NodeID) raft.NodeID {
 		to := replicas[0]
-		if to == b.node || !wanted(g.ID(), to) || b.fitness(to) <= demoted || g.ReadsLess(to) ||
-			b.failedWithin(g.ID(), transferPause) {
+		if to == b.node || !wanted(g.ID(), to) || b.nodes.Fitness(to, time.Now()) <= nodes.Demoted ||
+			g.ReadsLess(to) || b.failedWithin(g.ID(), transferPause) {
 			return raft.NoNode
 		}
 		return to

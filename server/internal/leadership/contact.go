@@ -2,7 +2,6 @@ package leadership
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -12,45 +11,32 @@ import (
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/nodes"
 	"balsa/server/peer"
 )
 
 const (
-	// controllerTimeout is how long Confirm waits. An election after a silent death takes up to 3
-	// s.
+	// controllerTimeout is how long Confirm waits. An election after a silent death takes up to 3 s.
 	controllerTimeout = 5 * time.Second
-	// missedChecks is the number of checks without a controller after which a node is isolated. They
-	// begin when it has noticed the loss, and then an election takes under a second.
-	missedChecks = 3
-	// lastingChecks is the number of checks in a row after which an isolation counts as lasting. A busy
-	// node loses its links for a moment, and Confirm waits through that.
-	lastingChecks = 3
-	// contactInterval is how often a node notes whether it hears a controller.
+	// contactInterval is how often a node checks whether its metadata is stale.
 	contactInterval = time.Second
 )
 
 // metadataGroup is this node's replica of the metadata group, a *raft.Metadata.
 type metadataGroup interface {
 	Leadership() raft.Leadership
-	Voters() []raft.NodeID
 	ConfirmLeadership(ctx context.Context, epoch log.Epoch) error
 	FollowedEpoch() (log.Epoch, bool)
 	ConfirmLeadershipFor(ctx context.Context, epoch log.Epoch, follower raft.NodeID) error
 }
 
-// Contact knows whether this node is in contact with its cluster. It implements kafkaerr.Isolation.
+// Contact proves that this node's metadata is current. It implements kafkaerr.Isolation.
 type Contact struct {
-	peers     *peer.Peers
-	group     metadataGroup
-	machine   *cluster.Machine
-	alive     func(raft.NodeID) bool
-	leadsAny  func() bool
-	withdrawn func() bool // its disk is broken, or its data directory is refused
-	logger    *slog.Logger
-
-	abandoned atomic.Bool // the node has heard no controller at the last missedChecks checks
-	lasting   atomic.Bool // it was isolated at the last lastingChecks checks
-	useless   atomic.Bool // at the last check
+	peers   *peer.Peers
+	group   metadataGroup
+	machine *cluster.Machine
+	nodes   *nodes.Table
+	logger  *slog.Logger
 
 	rounds    atomic.Uint64 // of Confirm that have begun
 	inRound   chan struct{} // holds a token during a round; guards confirmed
@@ -62,56 +48,23 @@ type Contact struct {
 
 var _ kafkaerr.Isolation = (*Contact)(nil)
 
-// Isolated implements kafkaerr.Isolation. A withdrawn node is isolated, because it stores no metadata.
-func (c *Contact) Isolated() bool {
-	return c.withdrawn() || !c.hearsMajority() || c.abandoned.Load() && !c.hearsController()
-}
-
-// Useless implements kafkaerr.Isolation. It costs two reads from memory while the node is well.
-func (c *Contact) Useless() bool { return c.withdrawn() || c.useless.Load() && !c.hearsMajority() }
-
-func (c *Contact) hearsMajority() bool {
-	voters, alive := c.group.Voters(), 0
-	for _, v := range voters {
-		if c.alive(v) {
-			alive++
-		}
+// NewContact returns a Contact that answers the other brokers. Start Run as well.
+func NewContact(
+	peers *peer.Peers, group metadataGroup, machine *cluster.Machine, table *nodes.Table, logger *slog.Logger,
+) *Contact {
+	c := &Contact{
+		peers: peers, group: group, machine: machine, nodes: table, logger: logger, inRound: make(chan struct{}, 1),
 	}
-	return 2*alive > len(voters)
+	peer.Handle(peers, readIndexService, c.serve)
+	peer.Handle(peers, followerReadService, c.serveFollower)
+	return c
 }
 
-func (c *Contact) hearsController() bool {
-	leader := c.group.Leadership().Leader
-	return leader != raft.NoNode && c.alive(leader)
-}
+// Isolated implements kafkaerr.Isolation.
+func (c *Contact) Isolated() bool { return c.nodes.Isolated() }
 
-// run follows the contact from the time when ready is closed until ctx ends.
-func (c *Contact) run(ctx context.Context, ready <-chan struct{}) {
-	select {
-	case <-ready:
-	case <-ctx.Done():
-		return
-	}
-	missed, isolated := 0, 0 // checks count, not the time: a paused node has not waited
-	timers.Every(ctx, contactInterval, func() {
-		if missed++; c.hearsController() {
-			missed = 0
-		}
-		c.abandoned.Store(missed >= missedChecks)
-		c.useless.Store(!c.hearsMajority() && !c.leadsAny())
-		if isolated++; !c.Isolated() || c.withdrawn() { // the monitor logs a withdrawal
-			isolated = 0
-		}
-		is := isolated >= lastingChecks
-		switch was := c.lasting.Swap(is); {
-		case is && !was:
-			c.logger.Warn("this node is isolated: it hears no majority or no controller. " +
-				"It sends clients to the others")
-		case was && !is:
-			c.logger.Info("this node is no longer isolated")
-		}
-	})
-}
+// Useless implements kafkaerr.Isolation.
+func (c *Contact) Useless() bool { return c.nodes.Useless() }
 
 // Confirm implements kafkaerr.Isolation, as Raft's ReadIndex does. Concurrent calls share a round.
 func (c *Contact) Confirm(ctx context.Context) error {
@@ -126,7 +79,7 @@ func (c *Contact) Confirm(ctx context.Context) error {
 	}
 	ok := c.confirmed > before // a round that began after this call
 	timers.FollowLeader(ctx, controllerTimeout, func() bool {
-		if ok || c.withdrawn() || c.lasting.Load() && c.Isolated() {
+		if ok || c.nodes.StaysIsolated() {
 			return false
 		}
 		round, began := c.rounds.Add(1), time.Now()
@@ -163,7 +116,7 @@ func (c *Contact) catchUp(ctx context.Context) bool {
 	}
 	version, err := c.readIndex(ctx, leader)
 	if err != nil {
-		return errors.Is(err, peer.ErrNoService) // of an earlier release: only its life can be proved
+		return false
 	}
 	_, err = c.machine.WaitVersion(ctx, uint64(version))
 	return err == nil
@@ -173,10 +126,7 @@ func (c *Contact) catchUp(ctx context.Context) bool {
 // a controller among three voters the round of heartbeats.
 func (c *Contact) readIndex(ctx context.Context, leader raft.NodeID) (metadataVersion, error) {
 	if epoch, ok := c.group.FollowedEpoch(); ok {
-		version, err := peer.Call(ctx, c.peers, leader, followerReadService, followedEpoch(epoch))
-		if !errors.Is(err, peer.ErrNoService) {
-			return version, err
-		}
+		return peer.Call(ctx, c.peers, leader, followerReadService, followedEpoch(epoch))
 	}
 	return peer.Call(ctx, c.peers, leader, readIndexService, peer.Empty{})
 }

@@ -2,8 +2,6 @@ package leadership
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -102,38 +100,10 @@ func (l *laggards) run(ctx context.Context, ready <-chan struct{}, brokers func(
 // assignments that were seen when its round began.
 func (l *laggards) update(ctx context.Context, q round, brokers []raft.NodeID, peers *peer.Peers) {
 	l.learn(q, peers.Node(), l.isrReport(q.open))
-	var earlier []raft.NodeID
 	peer.CallEach(ctx, peers, brokers, inSyncService, q.open, func(node raft.NodeID, v isrReport, err error) {
 		if err == nil {
 			l.learn(q, node, v)
-		} else if errors.Is(err, peer.ErrNoService) {
-			earlier = append(earlier, node)
 		}
-	})
-	l.askEarlier(ctx, q, earlier, peers)
-}
-
-// askEarlier asks brokers of earlier releases. They confirm nothing, and may not even name the
-// replicas that are behind. So their silence counts as a confirmation, or an upgrade would wait for
-// ever. It counts only for the groups that they lead, because a starting broker is silent, too.
-func (l *laggards) askEarlier(ctx context.Context, q round, brokers []raft.NodeID, peers *peer.Peers) {
-	led := map[raft.NodeID]leaderships{}
-	if len(q.open) > 0 {
-		peer.CallEach(ctx, peers, brokers, leadersService, leaderships{}, func(node raft.NodeID, groups leaderships, _ error) {
-			led[node] = groups
-		})
-	}
-	peer.CallEach(ctx, peers, brokers, laggardsService, peer.Empty{}, func(node raft.NodeID, behind replicas, err error) {
-		if err != nil && !errors.Is(err, peer.ErrNoService) {
-			return
-		}
-		v := isrReport{slices.Collect(maps.Keys(behind)), confirmations{}}
-		for r := range q.open {
-			if epoch, leads := led[node][r.group]; leads {
-				v.confirmed[r] = epoch
-			}
-		}
-		l.learn(q, node, v)
 	})
 }
 
@@ -227,20 +197,6 @@ func (l *laggards) learn(q round, from raft.NodeID, v isrReport) {
 		l.behind[r] = struct{}{}
 		delete(q.open, r)
 	}
-}
-
-// serve returns the replicas that are behind in the partitions that this broker leads. Brokers of
-// earlier releases ask for them.
-func (l *laggards) serve(context.Context, raft.NodeID, peer.Empty) (replicas, error) {
-	return l.own(), nil
-}
-
-const laggardsService peer.Service[peer.Empty, replicas] = peer.Laggards
-
-// Fields implements peer.Message.
-func (r *replicas) Fields(f *peer.Fields) {
-	f.Version(1)
-	peer.Entries(f, (*map[replica]struct{})(r), func(one *replica, _ *struct{}) { one.fields(f) })
 }
 
 func (r *replica) fields(f *peer.Fields) {

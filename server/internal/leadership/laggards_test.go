@@ -208,29 +208,13 @@ func TestLeadersAreLeftInPeace(t *testing.T) {
 	}
 }
 
-// Leaders of earlier releases cannot say who is behind. An upgrade would wait for them for ever.
-func TestLeaderOfAnEarlierRelease(t *testing.T) {
+func TestStartingLeaderConfirmsNothing(t *testing.T) {
 	network := &peertest.Network{}
 	w := newLagWorld(t, network)
-	earlier := network.Node(2) // without services, like a broker that is starting
+	network.Node(2) // without services
 	w.processes[3]++
 	if w.ask(t); !w.has(3, laggingGroup) {
-		t.Error("in sync, although broker 2 has not said that it leads")
-	}
-	peer.Handle(earlier, leadersService, func(context.Context, raft.NodeID, leaderships) (leaderships, error) {
-		return leaderships{laggingGroup: 5}, nil
-	})
-	if w.ask(t); w.has(3, laggingGroup) {
-		t.Error("behind for ever")
-	}
-	peer.Handle(earlier, laggardsService, func(context.Context, raft.NodeID, peer.Empty) (replicas, error) {
-		return w.answers[2], nil
-	})
-	for _, behind := range []replicas{{{laggingGroup, 3}: {}}, nil} {
-		w.answers[2] = behind
-		if w.ask(t); w.has(3, laggingGroup) != (behind != nil) {
-			t.Errorf("the leader names %v, but the broker believes the opposite", behind)
-		}
+		t.Error("in sync without a confirmation")
 	}
 }
 

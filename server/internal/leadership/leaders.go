@@ -2,6 +2,7 @@ package leadership
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,7 +28,7 @@ const (
 type Table struct {
 	node    raft.NodeID
 	elected atomic.Int64
-	// assigned reports whether a group has a replica on this node. New sets it.
+	// assigned reports whether a group has a replica on this node.
 	assigned func(raft.GroupID) bool
 
 	mu      sync.RWMutex // guards the fields below
@@ -39,11 +40,15 @@ type Table struct {
 }
 
 // NewTable returns the empty Table of a broker.
-func NewTable(node raft.NodeID) *Table {
+func NewTable(node raft.NodeID, image func() *cluster.Image) *Table {
 	return &Table{
 		node: node, leaders: map[raft.GroupID]raft.Leadership{}, news: map[raft.GroupID]log.Epoch{},
 		unled: map[raft.GroupID]unled{},
-		wake:  make(chan struct{}, 1), learned: make(chan struct{}), assigned: func(raft.GroupID) bool { return true },
+		wake:  make(chan struct{}, 1), learned: make(chan struct{}),
+		assigned: func(id raft.GroupID) bool {
+			p, _ := image().Partition(id.Topic, id.Partition)
+			return slices.Contains(p.Replicas, node)
+		},
 	}
 }
 
@@ -178,8 +183,7 @@ func (t *Table) announce(ctx context.Context, brokers func() []raft.NodeID, peer
 	}
 }
 
-// ask requests the leaderships of the other brokers. A broker does so when it starts, because it
-// has missed their announcements.
+// ask requests the leaderships of other brokers whose announcements this one may have missed.
 func (t *Table) ask(ctx context.Context, brokers []raft.NodeID, peers *peer.Peers) {
 	peer.CallEach(ctx, peers, brokers, leadersService, leaderships{}, func(node raft.NodeID, led leaderships, err error) {
 		if err == nil {

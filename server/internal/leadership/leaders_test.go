@@ -11,9 +11,16 @@ import (
 	"balsa/server/peer/peertest"
 )
 
+// newTable returns the Table of a node that has a replica of each group.
+func newTable(node raft.NodeID) *Table {
+	t := NewTable(node, nil)
+	t.assigned = func(raft.GroupID) bool { return true }
+	return t
+}
+
 func TestLeaderTableKeepsTheNewest(t *testing.T) {
 	id := raft.GroupID{Topic: [16]byte{1}}
-	table := NewTable(1)
+	table := newTable(1)
 	for i, tt := range []struct {
 		news, want raft.Leadership
 	}{
@@ -44,7 +51,7 @@ func TestLeaderTableKeepsTheNewest(t *testing.T) {
 func TestEpochOfARemovedReplica(t *testing.T) {
 	id := raft.GroupID{Topic: [16]byte{1}}
 	for assigned, want := range map[bool]raft.NodeID{true: raft.NoNode, false: 2} {
-		table := NewTable(1)
+		table := newTable(1)
 		table.assigned = func(raft.GroupID) bool { return assigned }
 		table.Changed(id, raft.Leadership{Leader: raft.NoNode, Epoch: 7})
 		table.record(2, leaderships{id: 4})
@@ -56,7 +63,7 @@ func TestEpochOfARemovedReplica(t *testing.T) {
 }
 
 func TestLeadersAreAnnounced(t *testing.T) {
-	a, b := NewTable(1), NewTable(2)
+	a, b := newTable(1), newTable(2)
 	var network peertest.Network
 	peers := network.Node(1)
 	peer.Handle(peers, leadersService, a.serve)
@@ -81,7 +88,7 @@ func TestLeadersAreAnnounced(t *testing.T) {
 	}
 	cancel()
 	<-done
-	late := NewTable(3) // started after the announcement
+	late := newTable(3) // started after the announcement
 	late.ask(context.Background(), []raft.NodeID{1, 3}, network.Node(3))
 	if got := late.get(id); got.Leader != 1 || got.Epoch != 7 {
 		t.Errorf("the late broker knows %+v", got)

@@ -23,12 +23,6 @@ func messages() []messagetest.Example {
 		{Name: "followed epoch", Hex: "0112", Message: new(followedEpoch(9))},
 		{Name: "version of the metadata", Hex: "000000000000012c", Message: &version},
 		{
-			Name:    "outages",
-			Hex:     "1000000000000000000000000000000301010203000000000000000000000000ff0000000700000009",
-			Message: &outageReport{incarnation: 1 << 60, number: 3, out: led},
-		},
-		{Name: "followers that are behind", Hex: "01010203000000000000000000000000ff0e06", Message: &replicas{{raft.GroupID{Topic: topic, Partition: 7}, 3}: {}}},
-		{
 			Name: "ISR request", Hex: "01010203000000000000000000000000ff0e06100000000000000004",
 			Message: &isrRequest{follower: {incarnation: 1 << 60, partitionEpoch: 2}},
 		},
@@ -54,10 +48,8 @@ func TestMessagesRefuseGarbage(t *testing.T) {
 	messagetest.Garbage(t, map[peer.Message][]string{
 		new(followedEpoch):   {"", "01", "0212"},
 		new(election):        {"", "000000", "00000001", "0000000109", "000000010107"},
-		new(replicas):        {"", "0101", "02"},
 		new(isrRequest):      {"", "0101", "02"},
 		new(isrReport):       {"", "01", "0101", "0200"},
-		new(outageReport):    {"", "1000000000000000", "10000000000000000000000000000003"},
 		new(quorumState):     {"", "01", "0106128080808080400206", "02061200"},
 		new(metadataVersion): {"", "00", "000000000000000000"},
 		&leaderships{{}: 1}:  {"09", "0101"},

@@ -10,7 +10,7 @@ import (
 
 const (
 	// staleAfter is how long the metadata counts as current without contact with a controller.
-	staleAfter = missedChecks * contactInterval
+	staleAfter = 3 * contactInterval
 	// confirmInterval is how often a node confirms its metadata while it hears a controller. Its
 	// replica of the metadata may be stuck all the same.
 	confirmInterval = 30 * time.Second
@@ -25,18 +25,13 @@ func (c *Contact) Stale() bool { return !isWithin(c.currentAt.Load(), staleAfter
 // isWithin says whether at is set, and less than d ago.
 func isWithin(at *time.Time, d time.Duration) bool { return at != nil && time.Since(*at) < d }
 
-// watchStaleness updates Stale from the time when ready is closed until ctx ends.
-func (c *Contact) watchStaleness(ctx context.Context, ready <-chan struct{}) {
-	select {
-	case <-ready:
-	case <-ctx.Done():
-		return
-	}
+// Run updates Stale until ctx ends. Start it when the broker serves clients.
+func (c *Contact) Run(ctx context.Context) {
 	var warning throttle.LogLine
 	check := func() {
 		began := time.Now()
 		trusted := !c.Stale() && isWithin(c.confirmedAt.Load(), confirmInterval)
-		if c.hearsMajority() && c.hearsController() && (trusted || c.Confirm(ctx) == nil) {
+		if c.nodes.HearsMajority() && c.nodes.HearsController() && (trusted || c.Confirm(ctx) == nil) {
 			c.currentAt.Store(&began)
 		}
 		if !c.Stale() {

@@ -8,16 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/raft"
-	"balsa/server/peer/peertest"
+	"balsa/server/internal/nodes/nodestest"
 )
 
 func TestStaleUntilConfirmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := &peertest.Network{}
+		network := nodestest.New(3, 3)
 		controller, n := newContactNode(t, network, 1), newContactNode(t, network, 3)
-		ready := make(chan struct{})
-		go n.watchStaleness(t.Context(), ready)
 		pause := func() { n.currentAt.Store(new(time.Now().Add(-time.Hour))) }
 		for _, step := range []struct {
 			name   string
@@ -25,9 +22,9 @@ func TestStaleUntilConfirmed(t *testing.T) {
 			stale  bool
 		}{
 			{"the node starts", func() {}, true},
-			{"it is ready", func() { close(ready) }, false},
-			{"it loses the controller", func() { n.silent = []raft.NodeID{1}; controller.apply(7) }, true},
-			{"it hears the controller, but lacks a change", func() { n.silent = nil }, true},
+			{"it is ready", func() { go n.Run(t.Context()) }, false},
+			{"it loses the controller", func() { network.Cut(3, 1); controller.apply(7) }, true},
+			{"it hears the controller, but lacks a change", func() { network.Cut(3) }, true},
 			{"it has the change", func() { n.apply(7) }, false},
 			{"it was paused during a change", func() { controller.apply(8); pause() }, true},
 			{"it has that change", func() { n.apply(8) }, false},
@@ -49,16 +46,14 @@ func TestStaleUntilConfirmed(t *testing.T) {
 
 func TestStuckMetadataBecomesStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := &peertest.Network{}
+		network := nodestest.New(3, 3)
 		controller, n := newContactNode(t, network, 1), newContactNode(t, network, 3)
 		var logged strings.Builder
 		n.logger = slog.New(slog.NewTextHandler(&logged, nil))
-		ready := make(chan struct{})
-		close(ready)
 		time.AfterFunc(time.Second, func() { controller.apply(7) })
 		ctx, cancel := context.WithTimeout(t.Context(), confirmInterval+2*staleWarning)
 		defer cancel()
-		n.watchStaleness(ctx, ready)
+		n.Run(ctx)
 		if !n.Stale() || !strings.Contains(logged.String(), "retention and compaction are paused") {
 			t.Errorf("stale is %t, and the log has %q", n.Stale(), logged.String())
 		}

@@ -49,11 +49,3 @@ func (t *Table) notLed() map[raft.GroupID]log.Epoch {
 	}
 	return all
 }
-
-// disowns reports whether the leader in l has said that it does not serve the group.
-func (o *Outages) disowns(id raft.GroupID, l raft.Leadership) bool {
-	o.mu.RLock()
-	defer o.mu.RUnlock()
-	epoch, reported := o.known[l.Leader].out[id]
-	return reported && (epoch == outOfService || epoch >= l.Epoch || !l.Ready)
-}

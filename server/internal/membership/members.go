@@ -29,10 +29,10 @@ type Config struct {
 	Serving func() bool
 }
 
-// Outages has the replicas that are out of service. leadership.Outages implements it.
+// Outages has the replicas that are out of service. nodes.Table implements it.
 type Outages interface {
-	Has(node raft.NodeID, id raft.GroupID) bool
-	Version() uint64 // grows with each change
+	OutOfService(node raft.NodeID, id raft.GroupID) bool
+	OutagesVersion() uint64 // grows with each change
 }
 
 // Members keeps the members of the cluster and of its Raft groups up to date.

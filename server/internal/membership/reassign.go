@@ -124,7 +124,7 @@ func (r *reassigner) leadershipChanged(id raft.GroupID, l raft.Leadership) {
 // placement or outages have changed, and at groups that still had work in the last round. So its
 // cost does not depend on the number of partitions.
 func (r *reassigner) withWork() []*raft.Group {
-	image, outages, unreadable := r.image(), r.outages.Version(), r.unreadable()
+	image, outages, unreadable := r.image(), r.outages.OutagesVersion(), r.unreadable()
 	r.mu.Lock()
 	for id := range unreadable {
 		r.due[id] = struct{}{}
@@ -200,7 +200,7 @@ func (r *reassigner) hasWork(image *cluster.Image, g *raft.Group) bool {
 	}
 	members := g.Members()
 	for _, m := range members {
-		if !m.Voter || !slices.Contains(p.Replicas, m.Node) || r.outages.Has(m.Node, g.ID()) {
+		if !m.Voter || !slices.Contains(p.Replicas, m.Node) || r.outages.OutOfService(m.Node, g.ID()) {
 			return true
 		}
 	}

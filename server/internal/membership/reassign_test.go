@@ -68,8 +68,8 @@ func TestMoveWithoutProgressGivesUpItsSlot(t *testing.T) {
 
 type noOutages struct{}
 
-func (noOutages) Has(raft.NodeID, raft.GroupID) bool { return false }
-func (noOutages) Version() uint64                    { return 0 }
+func (noOutages) OutOfService(raft.NodeID, raft.GroupID) bool { return false }
+func (noOutages) OutagesVersion() uint64                      { return 0 }
 
 // A change of the metadata costs as much as the partitions that it changes, however many there are.
 func TestOnlyChangedPartitionsAreChecked(t *testing.T) {

@@ -1,4 +1,4 @@
-package leadership
+package nodes
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 
 func TestProbationGrowsWithEachFailure(t *testing.T) {
 	now := time.Unix(1000, 0)
-	r := record{}.next(now, true, true, true)
+	r := history{}.next(now, true, true, true)
 	for i, step := range []struct {
 		worked  time.Duration
 		blamed  bool

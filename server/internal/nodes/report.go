@@ -1,0 +1,110 @@
+package nodes
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"balsa/internal/rules/nodestate"
+	"balsa/internal/wire"
+	"balsa/log"
+	"balsa/raft"
+	"balsa/server/peer"
+)
+
+// Stage tells how far a process has come.
+type Stage uint8
+
+// The stages.
+const (
+	Starting Stage = iota
+	Serving        // it lets clients in
+	Stopping
+)
+
+// Report is all that a node says about itself. Its maps and slices are replaced, never changed.
+type Report struct {
+	Process uint64 // raft.Host.Incarnation
+	Number  uint64 // grows with each change in this process, because reports can overtake each other
+
+	Stage    Stage
+	Services services
+	Disk     Disk
+	Replicas Replicas
+	Hears    []raft.NodeID // the other brokers that answer its heartbeats, sorted
+	Clock    int64         // its system clock when it sent the report, in ms since 1970; 0: it does not tell
+}
+
+// Disk is a node's judgement of its own disk.
+type Disk struct {
+	Condition nodestate.Condition
+	Withdrawn bool // the node has left its Raft groups, and sends its clients away
+	// Slowest and Fastest are the times of its recent probes.
+	Slowest, Fastest time.Duration
+}
+
+// Replicas names the replicas of a node that do less than the other nodes assume.
+type Replicas struct {
+	// OutOfService were set aside, have stopped after a failure of their log, or have no vote yet.
+	OutOfService map[raft.GroupID]struct{}
+	// NotLed has the groups that the node has ceased to lead without a successor, with their latest epochs.
+	NotLed map[raft.GroupID]log.Epoch
+}
+
+// differs reports whether the other nodes must hear of a change. Times of probes and clocks change
+// constantly, and can wait for the next report.
+func (r *Report) differs(o *Report) bool {
+	return r.Stage != o.Stage || r.Services != o.Services ||
+		r.Disk.Condition != o.Disk.Condition || r.Disk.Withdrawn != o.Disk.Withdrawn ||
+		!maps.Equal(r.Replicas.OutOfService, o.Replicas.OutOfService) ||
+		!maps.Equal(r.Replicas.NotLed, o.Replicas.NotLed) || !slices.Equal(r.Hears, o.Hears)
+}
+
+// Fields implements peer.Message. A reader skips the bytes after the fields that it knows, so a later
+// release can append fields.
+func (r *Report) Fields(f *peer.Fields) {
+	const groupBytes = 17 // at least
+	f.Version(1)
+	peer.Fixed64(f, &r.Process)
+	peer.Uint(f, &r.Number)
+	peer.Byte(f, &r.Stage)
+	peer.Uint(f, &r.Services[0])
+	peer.Uint(f, &r.Services[1])
+	f.Str((*string)(&r.Disk.Condition))
+	f.Bool(&r.Disk.Withdrawn)
+	peer.Int(f, &r.Disk.Slowest)
+	peer.Int(f, &r.Disk.Fastest)
+	groupMap(f, &r.Replicas.OutOfService, groupBytes, func(*struct{}) {})
+	groupMap(f, &r.Replicas.NotLed, groupBytes+1, func(epoch *log.Epoch) { peer.Int(f, epoch) })
+	peer.List(f, &r.Hears, 1, func(node *raft.NodeID) { peer.Int(f, node) })
+	peer.Int(f, &r.Clock)
+	f.Rest(new([]byte))
+}
+
+// groupMap describes a map by group, each of whose entries has at least some bytes.
+func groupMap[V any](f *peer.Fields, m *map[raft.GroupID]V, least uint64, value func(*V)) {
+	wire.Map((*wire.Fields)(f), m, least, compareGroups, func(id *raft.GroupID, v *V) {
+		peer.ID(f, &id.Topic)
+		peer.Int(f, &id.Partition)
+		value(v)
+	})
+}
+
+func compareGroups(a, b raft.GroupID) int {
+	return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
+}
+
+// services is a set of the numbers in server/peer/services.go.
+type services [2]uint64
+
+// servicesOf ignores the highest bit of each number, which marks an envelope.
+func servicesOf(numbers []uint8) (s services) {
+	for _, n := range numbers {
+		s[n/64%2] |= 1 << (n % 64)
+	}
+	return s
+}
+
+func (s services) has(number uint8) bool { return s[number/64%2]&(1<<(number%64)) != 0 }
