@@ -54,7 +54,6 @@ func (s *Server) amqpConfig() amqpserver.Config {
 		caller.Routed = s.config.Authorize
 		return &amqpserver.Client{Send: own.Request, Queues: queue.New(own), Routed: queue.New(s.Client(caller))}
 	})
-	var rights access.Cache
 	return amqpserver.Config{
 		Process:   routing.Process{Node: int32(s.node), Incarnation: s.controller.Broker.Incarnation},
 		Version:   func() string { return s.Version },
@@ -69,21 +68,12 @@ func (s *Server) amqpConfig() amqpserver.Config {
 		Push:      s.frontEnds.push,
 		Control:   s.control.Do,
 		Client:    func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
-		Rights: func(c access.Caller) *access.Rights {
-			if s.guard.authorizer == nil {
-				return nil
-			}
-			return rights.Rights(c, s.guard.authorizer(), s.Image())
-		},
-		Owners: s.guard.owners,
-		Audit:  s.guard.audit,
-		Bounds: s.bounds,
-		Logger: s.logger,
+		Rights:    s.newRights(),
+		Owners:    s.guard.owners,
+		Audit:     s.guard.audit,
+		Bounds:    s.bounds,
+		Logger:    s.logger,
 	}
-}
-
-func (s *Server) exchangeTraffic(ctx context.Context) routing.Traffic {
-	return s.frontEnds.amqp.Traffic(ctx).Traffic
 }
 
 // AMQPAddr returns the address at which clients of RabbitMQ reach this broker; empty without

@@ -35,3 +35,12 @@ func (p *perCaller[T]) of(caller access.Caller) T {
 	}
 	return one
 }
+
+// anyHost returns the caller that acts for a client. Calls share requests only if they have the
+// same caller. So clients on different hosts are one caller, unless ACLs tell hosts apart.
+func anyHost(caller access.Caller, authorize bool) access.Caller {
+	if !authorize {
+		caller.Host = "/127.0.0.1"
+	}
+	return caller
+}

@@ -22,11 +22,12 @@ func (s *Server) console() (*console.Console, error) {
 			Broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) },
 		}
 	})
+	outages := &outageView{look: s.status.Outage, authorizer: s.guard.authorizer, now: time.Now}
 	c := console.Config{
-		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.ownClients, Node: int32(s.node),
+		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.status.Clients, Node: int32(s.node),
 		Logger: s.logger, Now: time.Now,
-		OtherConnections: s.clientsOfOthers, Strangers: s.newAudit(), Isolation: s.contact,
-		Outage: s.outageView().of, ReadOnly: s.config.ConsoleReadOnly,
+		OtherConnections: s.status.ClientsOfOthers, Strangers: s.newAudit(), Isolation: s.contact,
+		Outage: outages.of, ReadOnly: s.config.ConsoleReadOnly,
 	}
 	if s.needsLogin() {
 		people, err := s.newLogin(c.Strangers)

@@ -8,8 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/client/operator"
-	"balsa/internal/rules/nodestate"
-	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/acl"
 )
@@ -29,24 +27,6 @@ type outageView struct {
 	looked     time.Time
 	nodes      operator.Outage
 	leaderless map[string]int // replaced, never changed
-}
-
-func (s *Server) outageView() *outageView {
-	return &outageView{look: s.lookForOutage, authorizer: s.guard.authorizer, now: time.Now}
-}
-
-func (s *Server) lookForOutage() (operator.Outage, map[string]int) {
-	o := operator.Outage{
-		Node: int32(s.node), Isolated: s.nodes.Isolated(), NoController: s.Controller() == raft.NoNode,
-		DiskFull: s.storage.disk.WasFull(), States: map[int32]nodestate.State{},
-	}
-	for _, broker := range s.Image().SortedBrokers() {
-		o.States[int32(broker.ID)] = s.leaders.State(broker.ID).Public()
-		if !s.nodes.Alive(broker.ID) {
-			o.Down = append(o.Down, int32(broker.ID))
-		}
-	}
-	return o, s.leaderless()
 }
 
 func (v *outageView) recent() (operator.Outage, map[string]int) {

@@ -43,12 +43,10 @@ func (s *Server) stuck() string {
 	return ""
 }
 
-// withdraw takes this node out of service, or lets it return. The front ends refuse new requests by
-// themselves, but those under way may wait for the disk for ever.
+// withdraw takes this node out of service, or lets it return.
 func (s *Server) withdraw(withdrawn bool) {
 	if s.host.Withdraw(withdrawn); withdrawn {
-		s.frontEnds.kafka.Disconnect()
-		s.frontEnds.sqs.Disconnect()
+		s.disconnectClients()
 	}
 }
 
@@ -58,15 +56,15 @@ func (s *Server) unavailable() string {
 	case s.nodes.Withdrawn():
 		return s.diskCondition().Problem(int32(s.node)) + ", so it serves no clients"
 	case s.host.Refusal() != nil:
-		return s.refusalAdvice(!s.needsLogin()) // the caller has not logged in
+		return s.members.RefusalAdvice(!s.needsLogin()) // the caller has not logged in
 	case s.stage.isReady():
 		return ""
 	case s.metadata.Rebuilding() != nil:
 		return "the node's metadata is damaged: " + rebuildRemedy
 	case s.members.Foreign():
 		return "the node's data belongs to another cluster than that of its peers: see its log"
-	case s.awaitsRefusedPeers():
-		return s.refusedPeersAdvice(!s.needsLogin())
+	case s.members.AwaitsRefusedPeers():
+		return s.members.RefusedPeersAdvice(!s.needsLogin())
 	case s.Controller() == raft.NoNode:
 		return kafkaerr.AwaitsMajority
 	}

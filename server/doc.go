@@ -1,6 +1,6 @@
 // Package server runs a broker. It connects the other packages, starts them in order, and stops
 // them in order. Decisions about records, groups and the cluster are made in those packages.
 //
-// open.go has the wiring from top to bottom, and run.go the start and the stop. front_ends.go,
-// sqs.go and admin.go open the ports for Kafka clients, SQS clients and administrators.
+// Server.open lists the steps that create the parts, and each part gets its needs from its constructor.
+// later.go has the few calls against that order. run.go has the start and the stop.
 package server

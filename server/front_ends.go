@@ -2,7 +2,6 @@ package server
 
 import (
 	"slices"
-	"sync"
 
 	"balsa/internal/httpserver"
 	"balsa/internal/memory"
@@ -27,7 +26,6 @@ type frontEnds struct {
 	gateway     *gateway.Gateway   // lets the front ends in this process reach every node
 	sqs         *httpserver.Server // nil without config.SQSListen
 	sqsHandler  *sqs.Handler       // likewise
-	forwarded   sync.Map           // the context.CancelFunc of each sqsRequest under way, by its ID
 	admin       *httpserver.Server // for administrators, probes and Prometheus; nil: there is none
 
 	push         *push.Service
@@ -101,7 +99,7 @@ func (s *Server) openKafka() error {
 		Tracer:        s.tracer,
 		Bounds:        s.bounds,
 
-		MaxConnections: func() int { return s.connectionLimits().All },
+		MaxConnections: s.maxConnections,
 	})
 	s.openPush(deliveries)
 	s.frontEnds.gateway = gateway.New(gateway.Config{

@@ -43,16 +43,23 @@ func (s *Server) openGuard() error {
 	return nil
 }
 
+// newRights returns a function that gives the present rights of a caller, or nil if ACLs are not enforced.
+// Each front end has its own, because it remembers the decisions for a limited number of callers.
+func (s *Server) newRights() func(access.Caller) *access.Rights {
+	var cache access.Cache
+	return func(c access.Caller) *access.Rights {
+		if s.guard.authorizer == nil {
+			return nil
+		}
+		return cache.Rights(c, s.guard.authorizer(), s.Image())
+	}
+}
+
 // run keeps the owners in the metadata up to date until ctx ends.
 func (g *guard) run(ctx context.Context) {
 	if g.owners != nil {
 		g.owners.Run(ctx)
 	}
-}
-
-// keeps says whether a queue keeps records for a group.
-func (g *guard) keeps(group, topic string) bool {
-	return g.owners == nil || g.owners.Rule().Keeps(group, topic)
 }
 
 // allows says whether this broker copies messages along a binding or another link.
@@ -88,4 +95,12 @@ func newAuthorizer(c *config.Security, image func() *cluster.Image) (func() *acl
 		}
 		return by
 	}, nil
+}
+
+// scheduleBlocked returns the reason why a schedule may not send, or "" if it may.
+func (g *guard) scheduleBlocked(image *cluster.Image, queue, name string) string {
+	if g.owners == nil {
+		return ""
+	}
+	return g.owners.RuleAt(image).ScheduleBlocked(queue, name)
 }

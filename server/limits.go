@@ -55,7 +55,7 @@ func (s *Server) connectionLimits() network.ConnectionLimits {
 		return otherwise
 	}
 	descriptors := s.frontEnds.descriptors.Clients
-	if s.frontEnds.sqs != nil {
+	if s.config.SQSListen != "" {
 		descriptors /= 2
 	}
 	limits := network.ConnectionLimits{
@@ -69,3 +69,5 @@ func (s *Server) connectionLimits() network.ConnectionLimits {
 	}
 	return limits
 }
+
+func (s *Server) maxConnections() int { return s.connectionLimits().All }

@@ -58,3 +58,9 @@ func (l *login) check(ctx context.Context, client access.Caller, user, password 
 	}
 	return acl.User(who.User), nil
 }
+
+// trustsPeers says whether another node may ask on behalf of a user. With ACLs it must have proved
+// that it belongs to the cluster.
+func (s *Server) trustsPeers() bool {
+	return !s.config.Authorize || s.config.PeerTLSMode() == config.PeerTLSRequired
+}

@@ -100,3 +100,13 @@ func (s *Server) registration() (cluster.Broker, error) {
 	}
 	return b, nil
 }
+
+// runController registers this broker once its data directory is a member. The broker founds the
+// partitions that are created after its registration, and its earlier directory must not learn of those.
+func (s *Server) runController(ctx context.Context) {
+	select {
+	case <-s.host.Admitted():
+		s.controller.Run(ctx)
+	case <-ctx.Done():
+	}
+}

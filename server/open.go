@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"time"
 
-	"balsa/internal/histogram"
 	"balsa/internal/memory"
 	"balsa/internal/throttle"
 	"balsa/log"
@@ -19,12 +18,14 @@ import (
 	"balsa/server/controller"
 	"balsa/server/coordinator"
 	"balsa/server/internal/health"
+	"balsa/server/internal/history"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
 	"balsa/server/internal/nodes"
 	"balsa/server/internal/queuestate"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
+	"balsa/server/internal/status"
 	"balsa/server/partition"
 	"balsa/server/peer"
 )
@@ -40,7 +41,9 @@ func (s *Server) open() error {
 		// Partitions, groups and transactions, and the work that follows them.
 		s.openCoordinator, s.openGuard, s.openReplicas, s.openBackground,
 		// Clients.
-		s.openKafka, s.openSQS, s.openAMQP, s.openManagement, s.openAdmin,
+		s.openKafka, s.openSQS, s.openAMQP,
+		// Observers.
+		s.openStatus, s.openManagement, s.openAdmin,
 	} {
 		if err := step(); err != nil {
 			return err
@@ -118,7 +121,6 @@ func (s *Server) openReplicas() (err error) {
 	reach := s.reach()
 	s.storage.logs = health.Watch(s.storage.fs)
 	s.storage.syncer = raft.NewSyncer(syncConcurrency)
-	s.storage.syncs = histogram.NewRecent(s.storage.syncer.Times(), s.storage.journal.SyncTimes())
 	s.manager, err = partition.NewManager(partition.ManagerConfig{
 		Node:      s.node,
 		Dir:       s.config.DataDir,
@@ -195,7 +197,7 @@ func (s *Server) openCoordinator() (err error) {
 		Complete:      s.markers.Complete,
 		Shares:        &remote.ShareStates{Config: reach},
 		CreateTopics:  s.control.Do,
-		Keeps:         s.guard.keeps,
+		Keeps:         s.keepsRecords,
 		Bounds:        s.bounds,
 		ClockAgreed:   s.nodes.ClockAgreed,
 		CorrectTime:   s.nodes.CorrectTime,
@@ -233,7 +235,12 @@ func (s *Server) openBackground() error {
 		Table: s.nodes, Peers: s.peers, Replicas: s.leaders.OwnReplicas, LeadsAny: s.leaders.LeadsAny,
 		Now: time.Now, Logger: s.logger,
 	})
-	s.storage.health, s.scheduler, s.lastHour = s.newMonitor(), s.newScheduler(), s.newHistory()
+	s.storage.health, s.scheduler = s.newMonitor(), s.newScheduler()
+	s.lastHour = history.New(history.Config{
+		Peers: s.peers, Image: s.machine.Image, Controller: s.leaders.Controller, Alive: s.nodes.Reaches,
+		Bounds: s.bounds, Trusted: s.trustsPeers(), Commits: s.coordinator.EachCommit, Sessions: s.workers,
+		Partitions: func() []history.Partition { return status.LedPartitions(s.manager) },
+	})
 	s.openRecovery()
 	return nil
 }

@@ -3,7 +3,6 @@ package server
 import (
 	"balsa/server/cluster"
 	"balsa/server/delivery"
-	"balsa/server/handler"
 	"balsa/server/internal/push"
 )
 
@@ -36,10 +35,4 @@ func (s *Server) openPush(memory *delivery.Memory) {
 			return all
 		},
 	})
-}
-
-// pushedTo implements handler.Broker.PushedTo.
-func (s *Server) pushedTo(group, member string) (handler.Client, bool) {
-	holder, ok := s.frontEnds.push.Holder(group, member)
-	return handler.Client{ID: holder.Name, Host: holder.Caller.Host}, ok
 }

@@ -34,7 +34,7 @@ func TestFrontEndsAgreeOnAQueueWithAnotherGroup(t *testing.T) {
 		if ok.Messages != 2 {
 			t.Errorf("a declaration counts %d messages, want 2", ok.Messages)
 		}
-		ready, inFlight, _, err := nodes[1].sqsLength(t.Context(), nodes[1].self(), "mail")
+		ready, inFlight, _, err := nodes[1].newSQSBridge().Length(t.Context(), nodes[1].self(), "mail")
 		if ready != 2 || inFlight != 1 || err != nil {
 			t.Errorf("SQS counts %d and %d in flight, %v; want 2 and 1", ready, inFlight, err)
 		}

@@ -37,7 +37,7 @@ func (s *Server) openRecovery() {
 		Addresses:    s.identity.Addresses,
 		Dialer:       s.identity.Dialer,
 		Cluster:      s.identity.ClusterID,
-		Rejoin:       s.orderRejoin,
+		Rejoin:       s.members.GiveUpDirectory,
 		Opened:       s.stage.joined,
 		Disk:         s.diskCondition,
 		Timeline:     func() int { return s.archive.Status().Lease.Timeline },

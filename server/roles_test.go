@@ -78,7 +78,8 @@ func (r roles) allow(user string, kind kmsg.ACLResourceType, name string, operat
 // sqs returns the status and the answer of an action.
 func (r roles) sqs(user, action, body string) string {
 	handler := sqs.New(sqs.Config{
-		Queues: func(access.Caller) sqs.Queues { return queue.NewPool(r.queues(user)) }, Topic: (&queueTopics{machine: r.server.machine, resolver: r.server.resolver}).find,
+		Queues: func(access.Caller) sqs.Queues { return queue.NewPool(r.queues(user)) },
+		Topic:  r.server.newSQSBridge().Topic,
 		Limits: sqs.DefaultLimits(), Logger: slog.New(slog.DiscardHandler), Now: time.Now,
 	})
 	defer handler.Stop(r.Context())

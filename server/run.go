@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"balsa/internal/client/rabbitmq"
-	"balsa/internal/timers"
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/internal/nodes"
@@ -33,7 +32,6 @@ type stages struct {
 	hasAdmin   chan struct{} // closed when createAdmin has ended
 	hasInitial chan struct{} // closed when createInitial has ended
 	ready      chan struct{} // closed when the broker serves clients
-	rejoin     chan struct{} // gets the order of `balsa cluster recover` to give the data directory up
 	refusing   atomic.Bool   // see refuseWhileStarting
 
 	definitions      *rabbitmq.Plan // nil without config.AMQPDefinitions
@@ -65,7 +63,7 @@ func (s *Server) Run(ctx context.Context) error {
 		}
 	})
 	wg.Go(func() {
-		givenUp = s.watchDirectory(background)
+		givenUp = s.members.WatchDirectory(background, s.disconnectClients)
 		refuse()
 	})
 	var halted error
@@ -98,7 +96,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.stopMonitoring(grace)
 	stop()
 	wg.Wait()
-	err = errors.Join(err, halted, foreign, s.prepareRejoin(givenUp), s.Close())
+	err = errors.Join(err, halted, foreign, s.members.PrepareRejoin(givenUp), s.Close())
 	s.logger.Info("stopped")
 	return err
 }
@@ -119,7 +117,7 @@ func (s *Server) startBackground(background context.Context, wg *sync.WaitGroup)
 	if s.storage.trash != nil {
 		wg.Go(func() { s.storage.trash.Run(background) })
 	}
-	wg.Go(func() { timers.Every(background, syncsInterval, s.storage.syncs.Mark) })
+	wg.Go(func() { s.status.Run(background) })
 	wg.Go(func() { s.runArchive(background) })
 	wg.Go(func() { s.guard.run(background) })
 	wg.Go(func() { s.security.Run(background) })
@@ -127,7 +125,7 @@ func (s *Server) startBackground(background context.Context, wg *sync.WaitGroup)
 	wg.Go(func() { s.createAdmin(background) })
 	wg.Go(func() { s.createInitial(background) })
 	wg.Go(func() { s.warnOfPlainSchedules(background) })
-	wg.Go(func() { s.warnOfUnsyncedTopics(background) })
+	wg.Go(func() { s.status.WarnOfUnsyncedTopics(background, s.stage.joined) })
 	wg.Go(func() { s.loadDefinitions(background) })
 	wg.Go(func() { s.stage.whenReady(background, s.scheduler.Run) }) // a starting node replays old metadata
 	wg.Go(func() { s.stage.whenReady(background, s.lastHour.Run) })
@@ -186,7 +184,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 		return err
 	}
 	s.awaitDefinitions(starting)
-	s.warnUnguarded()
+	s.status.WarnUnguarded()
 	stopRefusing()
 	s.serveClients()
 	s.nodes.SetStage(nodes.Serving)

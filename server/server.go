@@ -8,7 +8,6 @@ import (
 	"net"
 	"strconv"
 
-	"balsa/internal/histogram"
 	"balsa/internal/memory"
 	"balsa/internal/platform"
 	"balsa/internal/rules/bounds"
@@ -34,6 +33,7 @@ import (
 	"balsa/server/internal/resources"
 	"balsa/server/internal/scheduler"
 	"balsa/server/internal/sessions"
+	"balsa/server/internal/status"
 	"balsa/server/partition"
 	"balsa/server/peer"
 	"balsa/server/trace"
@@ -88,6 +88,7 @@ type Server struct {
 	bounds    *bounds.Guard
 	frontEnds frontEnds
 	stage     stages
+	status    *status.Node
 }
 
 // storage is the data directory, with the parts that all its logs share.
@@ -101,7 +102,6 @@ type storage struct {
 	trash   *resources.Trash // nil on a simulated disk
 	journal *journal.Journal
 	syncer  *raft.Syncer
-	syncs   *histogram.Recent // of journal and syncer
 }
 
 // New opens a broker's data directory and its sockets, so that problems with them are found at
@@ -143,7 +143,6 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	s.frontEnds.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
 	s.frontEnds.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
 	s.stage.joined, s.frontEnds.failed = make(chan struct{}), make(chan error, 1)
-	s.stage.rejoin = make(chan struct{}, 1)
 	s.stage.definitions, s.stage.triedDefinitions = definitions, make(chan struct{})
 	s.machine.Observe(s.guard.logins)
 	s.bounds = s.newBounds()

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"maps"
@@ -10,10 +9,8 @@ import (
 	"time"
 
 	"balsa/log/vfs"
-	"balsa/raft"
 	"balsa/server/clusterca"
 	"balsa/server/internal/sessions"
-	"balsa/server/peer"
 )
 
 // openSessions returns the sessions of the console, which all nodes share.
@@ -22,13 +19,11 @@ func (s *Server) openSessions() *sessions.Store {
 	store := sessions.New(sessions.Config{
 		Key:     s.sessionKey,
 		Lasts:   s.passwordLasts,
-		Others:  s.askForLogout,
+		Others:  sessions.AskOthers(s.peers, s.nodes),
 		Logouts: sessions.OpenLogouts(dir, time.Now(), s.logger),
 		Now:     time.Now,
 	})
-	peer.Handle(s.peers, logoutsService, func(_ context.Context, _ raft.NodeID, q logoutRequest) (loggedOut, error) {
-		return loggedOut(store.Answer(sessions.LogoutRequest(q))), nil
-	})
+	store.Serve(s.peers)
 	return store
 }
 
@@ -46,36 +41,4 @@ func (s *Server) sessionKey(user string) []byte {
 		mac.Write(credentials[mechanism].ServerKey)
 	}
 	return mac.Sum(nil)
-}
-
-// askForLogout implements sessions.Config.Others. A node that does not answer asks by itself later.
-func (s *Server) askForLogout(ctx context.Context, q sessions.LogoutRequest) (ended, sure bool) {
-	sure = s.stage.isReady()
-	peer.CallEach(ctx, s.peers, s.nodes.Brokers(), logoutsService, logoutRequest(q),
-		func(_ raft.NodeID, answer loggedOut, err error) {
-			ended = ended || err == nil && bool(answer)
-		})
-	return ended, sure
-}
-
-const logoutsService peer.Service[logoutRequest, loggedOut] = peer.Logouts
-
-type (
-	logoutRequest sessions.LogoutRequest
-	loggedOut     bool
-)
-
-// Fields implements peer.Message.
-func (q *logoutRequest) Fields(f *peer.Fields) {
-	f.Version(1)
-	f.Str(&q.User)
-	f.Str(&q.ID)
-	peer.Int(f, &q.Begun)
-	f.Bool(&q.End)
-}
-
-// Fields implements peer.Message.
-func (l *loggedOut) Fields(f *peer.Fields) {
-	f.Version(1)
-	f.Bool((*bool)(l))
 }

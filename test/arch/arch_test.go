@@ -43,7 +43,7 @@ var only = []struct {
 			"protocol/queue", "server/console", "server/internal/owner", "server/internal/parts",
 			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
 			"server/internal/remote", "server/internal/amqpserver", "internal/rules/routing",
-			"internal/rules/nodestate", "server/internal/initial",
+			"internal/rules/nodestate", "server/internal/initial", "server/internal/sqsbridge",
 			"internal/rules/acquired", "server/internal/push", "server/internal/amqpserver/management",
 		},
 		"the log, replication and partitions know no protocol messages",
@@ -82,6 +82,7 @@ var only = []struct {
 		[]string{
 			"server", "server/admin", "server/gateway", "server/handler", "server/sqs", "server/console",
 			"server/internal/amqpserver", "server/internal/push", "server/internal/amqpserver/management",
+			"server/internal/sqsbridge",
 		},
 		"requests are allowed or refused in the front ends, not behind them",
 	},

@@ -4,7 +4,7 @@
 // The entry points are:
 //   - CheckEmpty and then OpenNode, before anything else uses the data directory. The Node knows this
 //     broker's cluster (identity.go), and finds the other brokers for raft.Host (dial.go, addresses.go).
-//   - Members.MayRejoin and Members.OrderRejoin, when the cluster refuses the directory (rejoin.go).
+//   - Members.mayRejoin and Members.orderRejoin, when the cluster refuses the directory (rejoin.go).
 //   - Members.Run, which asks to join (join.go), adds brokers to the metadata group
 //     (metadata_members.go), and moves the replicas of partitions (reassign.go).
 //   - Members.LeadershipChanged, when a local replica has another leader.

@@ -38,6 +38,7 @@ type Outages interface {
 // Members keeps the members of the cluster and of its Raft groups up to date.
 type Members struct {
 	node       *Node
+	host       *raft.Host
 	metadata   *raft.Metadata
 	replicas   *partition.Manager
 	serving    func() bool
@@ -45,14 +46,18 @@ type Members struct {
 	joins      *joins
 	voters     *metadataMembers
 	reassigner *reassigner
-	foreign    atomic.Bool // see Foreign
+	foreign    atomic.Bool   // see Foreign
+	givenUp    chan struct{} // gets the order of `balsa cluster recover` to give the data directory up
 }
 
 // New returns Members that answer the brokers that ask to join. It dials the brokers that this
 // node knew when it stopped.
 func New(c Config) *Members {
 	n := c.Node
-	m := &Members{node: n, metadata: c.Metadata, replicas: c.Replicas, serving: c.Serving, watch: c.Watch}
+	m := &Members{
+		node: n, host: c.Host, metadata: c.Metadata, replicas: c.Replicas, serving: c.Serving, watch: c.Watch,
+		givenUp: make(chan struct{}, 1),
+	}
 	m.joins = &joins{
 		addressBook: n.book,
 		node:        n.id,

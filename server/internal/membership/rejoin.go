@@ -20,24 +20,24 @@ type rejoinOrder struct {
 	DropMetadata bool `json:"drop_metadata,omitempty"`
 }
 
-// MayRejoin reports whether the settings consent to giving up the data directory after a refusal.
+// mayRejoin reports whether the settings consent to giving up the data directory after a refusal.
 //
 // A --join that the node has had all along is no consent: it was not given with this refusal in mind. Nodes
 // that were added to a cluster often keep that setting, and their snapshots may be reverted in turn.
 //
 // Nor does --join give up a directory that has gone on separately, or that a recovery has named as lost. It may have
 // the only copy of some records, so the operator must see the plan of a recovery, or move it away.
-func (m *Members) MayRejoin(refusal error, d raft.Directory) bool {
+func (m *Members) mayRejoin(refusal error, d raft.Directory) bool {
 	n := m.node
 	joins := n.settings.Join != ""
 	if n.ClusterID() == "" { // it was empty, and no peer answered CheckEmpty
 		return joins || n.settings.JoinIfEmpty
 	}
-	return joins && n.JoinWouldConsent(refusal, d)
+	return joins && n.joinWouldConsent(refusal, d)
 }
 
-// JoinWouldConsent reports whether a start with --join would give up the refused directory.
-func (n *Node) JoinWouldConsent(refusal error, d raft.Directory) bool {
+// joinWouldConsent reports whether a start with --join would give up the refused directory.
+func (n *Node) joinWouldConsent(refusal error, d raft.Directory) bool {
 	forgot := errors.Is(refusal, raft.ErrForgot)
 	switch {
 	case d.Lost, forgot && d.Forked:
@@ -48,9 +48,9 @@ func (n *Node) JoinWouldConsent(refusal error, d raft.Directory) bool {
 	return n.identity.LastStart == withoutJoin
 }
 
-// OrderRejoin makes the node's next start that of a joiner. The node must have stopped serving. forked is
+// orderRejoin makes the node's next start that of a joiner. The node must have stopped serving. forked is
 // raft.Directory.Forked.
-func (m *Members) OrderRejoin(forked bool) error {
+func (m *Members) orderRejoin(forked bool) error {
 	n := m.node
 	id := n.identity
 	if m.serving() {

@@ -30,11 +30,11 @@ func TestOnlyANewJoinGivesADirectoryUp(t *testing.T) {
 		"0.5, replaced":        {used(""), config.Config{Join: "a:1", Peers: peers}, raft.ErrReplaced, false},
 	} {
 		m := &Members{node: &Node{identity: c.id, settings: &c.settings, image: cluster.NewImage}}
-		if got := m.MayRejoin(c.refusal, raft.Directory{}); got != c.want {
+		if got := m.mayRejoin(c.refusal, raft.Directory{}); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 		apart := raft.Directory{Forked: true, Lost: errors.Is(c.refusal, raft.ErrReplaced)}
-		if c.id.ClusterID != "" && m.MayRejoin(c.refusal, apart) {
+		if c.id.ClusterID != "" && m.mayRejoin(c.refusal, apart) {
 			t.Errorf("%s: a directory that may have records of its own is given up", name)
 		}
 	}

@@ -1,17 +1,16 @@
-package server
+package sessions
 
 import (
 	"testing"
 
 	"balsa/server/internal/messagetest"
-	"balsa/server/internal/sessions"
 )
 
 func messages() []messagetest.Example {
 	return []messagetest.Example{
 		{
 			Name: "logout of the console", Hex: "010365766501410e01",
-			Message: &logoutRequest{Name: sessions.Name{User: "eve", ID: "A", Begun: 7}, End: true},
+			Message: &LogoutRequest{Name: Name{User: "eve", ID: "A", Begun: 7}, End: true},
 		},
 	}
 }

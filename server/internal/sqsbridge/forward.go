@@ -1,4 +1,4 @@
-package server
+package sqsbridge
 
 import (
 	"bytes"
@@ -8,10 +8,12 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"sync"
 
 	"balsa/internal/httpserver"
 	"balsa/raft"
 	"balsa/server/gateway"
+	"balsa/server/internal/nodes"
 	"balsa/server/peer"
 )
 
@@ -42,27 +44,32 @@ type sqsResponse struct{ httpserver.Recording }
 // Fields implements peer.Message.
 func (r *sqsResponse) Fields(f *peer.Fields) { f.JSON(r) }
 
-// forwardSQS implements sqs.Config.Forward.
-func (s *Server) forwardSQS(w http.ResponseWriter, r *http.Request, body []byte) bool {
-	if _, forwarded := w.(*httpserver.Recording); forwarded || !s.nodes.Withdrawn() {
-		return false
+// Forward implements sqs.Config.Forward.
+func Forward(peers *peer.Peers, table *nodes.Table) func(http.ResponseWriter, *http.Request, []byte) bool {
+	return func(w http.ResponseWriter, r *http.Request, body []byte) bool {
+		_, forwarded := w.(*httpserver.Recording)
+		return !forwarded && table.Withdrawn() && forward(peers, table, w, r, body)
 	}
+}
+
+// forward reports whether another node has answered the request.
+func forward(peers *peer.Peers, table *nodes.Table, w http.ResponseWriter, r *http.Request, body []byte) bool {
 	request := sqsRequest{
 		ID: rand.Uint64(), Method: r.Method, Host: r.Host, URI: r.URL.RequestURI(), Header: r.Header, Body: body,
 		Client: r.RemoteAddr, TLS: r.TLS != nil,
 	}
-	brokers := s.nodes.Brokers()
+	brokers := table.Brokers()
 	for _, i := range rand.Perm(len(brokers)) {
-		if brokers[i] == s.node || !s.nodes.Serves(brokers[i], peer.SQS) {
+		if brokers[i] == peers.Node() || !table.Serves(brokers[i], peer.SQS) {
 			continue
 		}
-		response, err := peer.Call(r.Context(), s.peers, brokers[i], sqsService, request)
+		response, err := peer.Call(r.Context(), peers, brokers[i], sqsService, request)
 		if errors.Is(err, peer.ErrNoService) {
 			continue // after any other error the request may have had its effect
 		}
 		if err != nil {
 			cancel := sqsRequest{ID: request.ID, Cancel: true}
-			_, _ = peer.Call(context.WithoutCancel(r.Context()), s.peers, brokers[i], sqsService, cancel)
+			_, _ = peer.Call(context.WithoutCancel(r.Context()), peers, brokers[i], sqsService, cancel)
 			return false
 		}
 		maps.Copy(w.Header(), response.Headers)
@@ -74,24 +81,38 @@ func (s *Server) forwardSQS(w http.ResponseWriter, r *http.Request, body []byte)
 	return false
 }
 
-// serveForwardedSQS answers a request that a withdrawn node has forwarded.
-func (s *Server) serveForwardedSQS(ctx context.Context, _ raft.NodeID, q sqsRequest) (sqsResponse, error) {
+// ServeForwarded lets a handler answer the requests that withdrawn nodes forward. trusted says whether other
+// nodes may ask on behalf of a client.
+func ServeForwarded(peers *peer.Peers, table *nodes.Table, trusted bool, handler http.Handler) {
+	s := &forwardedServer{node: peers.Node(), nodes: table, trusted: trusted, handler: handler}
+	peer.Handle(peers, sqsService, s.serve)
+}
+
+type forwardedServer struct {
+	node     raft.NodeID
+	nodes    *nodes.Table
+	trusted  bool
+	handler  http.Handler
+	underWay sync.Map // the context.CancelFunc of each sqsRequest, by its ID
+}
+
+func (s *forwardedServer) serve(ctx context.Context, _ raft.NodeID, q sqsRequest) (sqsResponse, error) {
 	response := sqsResponse{httpserver.Recording{Status: http.StatusOK, Headers: http.Header{}}}
 	switch {
-	case !s.trustsPeers(): // ACLs may depend on the client's host
+	case !s.trusted: // ACLs may depend on the client's host
 		return response, gateway.ErrUntrusted
-	case !s.stage.isReady():
-		return response, errors.New(s.unavailable())
 	case q.Cancel:
-		if cancel, ok := s.frontEnds.forwarded.Load(q.ID); ok {
+		if cancel, ok := s.underWay.Load(q.ID); ok {
 			cancel.(context.CancelFunc)()
 		}
 		return response, nil
+	case s.nodes.Stage(s.node) != nodes.Serving:
+		return response, errors.New("the node is starting or stopping")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s.frontEnds.forwarded.Store(q.ID, cancel)
-	defer s.frontEnds.forwarded.Delete(q.ID)
+	s.underWay.Store(q.ID, cancel)
+	defer s.underWay.Delete(q.ID)
 	r, err := http.NewRequestWithContext(ctx, q.Method, q.URI, bytes.NewReader(q.Body))
 	if err != nil {
 		return response, err
@@ -99,6 +120,6 @@ func (s *Server) serveForwardedSQS(ctx context.Context, _ raft.NodeID, q sqsRequ
 	if r.Host, r.Header, r.RemoteAddr, r.RequestURI = q.Host, q.Header, q.Client, q.URI; q.TLS {
 		r.TLS = &tls.ConnectionState{}
 	}
-	s.frontEnds.sqsHandler.ServeHTTP(&response.Recording, r)
+	s.handler.ServeHTTP(&response.Recording, r)
 	return response, nil
 }

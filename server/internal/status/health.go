@@ -1,4 +1,4 @@
-package server
+package status
 
 import (
 	"math"
@@ -10,44 +10,41 @@ import (
 	"balsa/server/internal/resources"
 )
 
-// syncsInterval is the length of the intervals of storage.syncs.
-const syncsInterval = time.Minute
-
-// health returns the state of this node, for `balsa doctor` and `balsa cluster status`.
-func (s *Server) health() protocol.Health {
-	left, _ := s.storage.disk.TimeLeft()
+// Health returns the state of this node, for `balsa doctor` and `balsa cluster status`.
+func (n *Node) Health() protocol.Health {
+	left, _ := n.config.Disk.TimeLeft()
 	h := protocol.Health{
-		Node:           int32(s.node),
-		Version:        s.Version,
-		Sync:           s.storage.syncs.Quantile(0.99),
+		Node:           int32(n.id),
+		Version:        n.config.Version(),
+		Sync:           n.syncs.Quantile(0.99),
 		DiskFullIn:     left,
 		OpenFiles:      resources.OpenDescriptors(),
 		MaxOpenFiles:   int(min(resources.DescriptorLimit(), math.MaxInt32)),
-		Connections:    s.frontEnds.kafka.Connections(),
-		MaxConnections: s.connectionLimits().All,
-		ClockAhead:     s.nodes.ClockAhead(time.Now()),
-		Unguarded:      s.unguarded(),
-		Archive:        s.archiveHealth(),
-		Queues:         s.queueHealth(),
-		Routing:        s.routingHealth(),
-		Unsynced:       nameSome(s.unsyncedTopics(s.Image())),
-		Kept:           s.keptLogs(),
+		Connections:    n.config.Kafka.Connections(),
+		MaxConnections: n.config.MaxConnections(),
+		ClockAhead:     n.config.Nodes.ClockAhead(time.Now()),
+		Unguarded:      n.unguarded(),
+		Archive:        n.archiveHealth(),
+		Queues:         n.queueHealth(),
+		Routing:        n.routingHealth(),
+		Unsynced:       nameSome(n.unsyncedTopics(n.image())),
+		Kept:           n.keptLogs(),
 	}
-	if routed := s.nodes.Routed(time.Now()); len(routed) > 0 {
+	if routed := n.config.Nodes.Routed(time.Now()); len(routed) > 0 {
 		h.Unheard = new(int32(routed[0]))
 	}
-	replicas := s.replicaCounts()
+	replicas := n.replicaCounts()
 	h.Partitions = protocol.PartitionHealth{Leaderless: replicas.Leaderless, UnderReplicated: replicas.UnderReplicated}
-	image := s.Image()
+	image := n.image()
 	for _, t := range image.Topics {
 		if !isExclusive(image, t) {
 			h.Partitions.All += len(t.Partitions)
 		}
 	}
-	if reached := s.bounds.Reached(); reached != nil {
+	if reached := n.config.Bounds.Reached(); reached != nil {
 		h.Limits = &protocol.LimitHealth{Reached: reached}
 	}
-	if all := s.certificates(); len(all) > 0 {
+	if all := n.certificates(); len(all) > 0 {
 		h.TLS = &protocol.TLSHealth{Certificates: all}
 	}
 	return dated(h, time.Now())
@@ -56,8 +53,8 @@ func (s *Server) health() protocol.Health {
 // namedLogs is the number of kept logs that a report names. The node's log names all.
 const namedLogs = 10
 
-func (s *Server) keptLogs() *protocol.KeptLogs {
-	all := s.manager.KeptLogs()
+func (n *Node) keptLogs() *protocol.KeptLogs {
+	all := n.config.Replicas.KeptLogs()
 	if len(all) == 0 {
 		return nil
 	}
@@ -80,11 +77,11 @@ func dated(h protocol.Health, now time.Time) protocol.Health {
 }
 
 // archiveHealth returns nil if neither this node nor its cluster has an archive.
-func (s *Server) archiveHealth() *protocol.ArchiveHealth {
-	if s.archive == nil && s.Image().Feature(cluster.FeatureArchive) == 0 {
+func (n *Node) archiveHealth() *protocol.ArchiveHealth {
+	if n.config.Archive == nil && n.image().Feature(cluster.FeatureArchive) == 0 {
 		return nil
 	}
-	status := s.archive.Status()
+	status := n.config.Archive.Status()
 	h := &protocol.ArchiveHealth{
 		Location: status.Location, Segments: status.Segments, Bytes: status.Bytes, PendingBytes: status.PendingBytes,
 		Timeline: status.Lease.Timeline, Leased: status.Lease.Held, Copy: status.Lease.Copy, Rival: status.Lease.Rival,

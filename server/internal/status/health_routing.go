@@ -1,4 +1,4 @@
-package server
+package status
 
 import (
 	"fmt"
@@ -15,16 +15,16 @@ const maxRoutingProblems = 20
 
 // routingHealth returns nil if there is no problem. Brokers judge the topology, because a client
 // cannot tell a missing exchange from one that it may not see.
-func (s *Server) routingHealth() *protocol.RoutingHealth {
-	h, image := &protocol.RoutingHealth{}, s.Image()
-	for _, c := range s.frontEnds.amqp.Connections() {
+func (n *Node) routingHealth() *protocol.RoutingHealth {
+	h, image := &protocol.RoutingHealth{}, n.image()
+	for _, c := range n.config.AMQP.Connections() {
 		if c.Blocked {
 			h.Blocked++
 		}
 	}
 	dormant := func(routing.Link) string { return "" }
-	if s.guard.owners != nil {
-		dormant = s.guard.owners.Rule().Dormant
+	if n.config.Owners != nil {
+		dormant = n.config.Owners.Rule().Dormant
 	}
 	add := func(list *[]string, entry routing.Entry, l routing.Link, reason string) {
 		if reason == "" {
@@ -46,8 +46,8 @@ func (s *Server) routingHealth() *protocol.RoutingHealth {
 	}
 	h.Ignored, h.Harmless = ignoredArguments(image.Routing)
 	h.Overlaps = image.Routing.Overlaps()
-	if n := len(h.Overlaps) - maxRoutingProblems; n > 0 {
-		h.Overlaps, h.More = h.Overlaps[:maxRoutingProblems], h.More+n
+	if more := len(h.Overlaps) - maxRoutingProblems; more > 0 {
+		h.Overlaps, h.More = h.Overlaps[:maxRoutingProblems], h.More+more
 	}
 	if h.Blocked+len(h.Dormant)+len(h.DeadEnds)+len(h.Overlaps)+len(h.Ignored)+len(h.Harmless) == 0 {
 		return nil

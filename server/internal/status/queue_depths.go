@@ -1,18 +1,10 @@
-package server
+package status
 
 import (
-	"context"
-	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"balsa/internal/keylimit"
-	"balsa/internal/timers"
-	"balsa/protocol/queue"
-	"balsa/server/access"
 	"balsa/server/internal/observe"
-	"balsa/server/internal/queuestate"
 	"balsa/server/metrics"
 )
 
@@ -21,11 +13,11 @@ import (
 const maxCounting = 3 * time.Second
 
 // queueDepths adds up the share groups of the partitions that this node leads.
-func (s *Server) queueDepths() metrics.Queues {
+func (n *Node) queueDepths() metrics.Queues {
 	sums, deadline := depthSums{at: map[[2]string]int{}}, time.Now().Add(maxCounting)
 	// A topic gets a number only where it has a leader. Otherwise 0 would stand for unknown.
-	letters, sources := map[string]int64{}, s.resolver.DeadLetterSources(s.Image())
-	for p := range observe.Led(s.manager) {
+	letters, sources := map[string]int64{}, n.config.Resolver.DeadLetterSources(n.image())
+	for p := range observe.Led(n.config.Replicas) {
 		start, end, _ := p.Offsets()
 		undone := int64(end - start)
 		for _, d := range p.Depths(deadline) {
@@ -39,7 +31,7 @@ func (s *Server) queueDepths() metrics.Queues {
 		}
 	}
 	misplaced := map[string]int64{}
-	for topic, m := range s.misplaced() {
+	for topic, m := range n.misplaced() {
 		misplaced[topic] = m.Total()
 	}
 	return metrics.Queues{Depths: sums.depths, DeadLetters: letters, Misplaced: misplaced}
@@ -80,25 +72,4 @@ func (s *depthSums) add(p observe.Partition, d *observe.Depth) {
 	if t, ok := p.DueSince(d.Group); ok && (sum.Oldest.IsZero() || t.Before(sum.Oldest)) {
 		sum.Oldest = t
 	}
-}
-
-// sqsLength implements sqs.Config.Length.
-func (s *Server) sqsLength(
-	ctx context.Context, by access.Caller, name string,
-) (ready, inFlight, delayed int64, _ error) {
-	image, rights := s.Image(), s.frontEnds.amqp.Rights(by)
-	t := image.TopicsByName[name]
-	if t == nil {
-		return 0, 0, 0, &queue.NotFoundError{Queue: name}
-	}
-	options := queuestate.Options{Confirm: queuestate.ConfirmOwn, Rights: rights}
-	var q queuestate.Queue
-	timers.FollowLeader(ctx, maxCounting, func() bool {
-		q = s.queueStates.Ask(ctx, image, options, t)[0]
-		return !q.Known
-	})
-	if !q.Known {
-		return 0, 0, 0, fmt.Errorf("count the messages of queue %s: %w", name, kerr.LeaderNotAvailable)
-	}
-	return q.Ready, q.InFlight, q.Delayed, nil
 }

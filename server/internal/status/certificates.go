@@ -1,7 +1,6 @@
-package server
+package status
 
 import (
-	"maps"
 	"slices"
 
 	"balsa/protocol"
@@ -10,13 +9,9 @@ import (
 
 // certificates returns the certificate files of the listeners and of the peer port, the first to expire
 // first.
-func (s *Server) certificates() (all []protocol.Certificate) {
-	stores := slices.Collect(maps.Values(s.frontEnds.certificates))
-	if peers := s.identity.Dialer.TLS; peers != nil {
-		stores = append(stores, peers.Files)
-	}
+func (n *Node) certificates() (all []protocol.Certificate) {
 	var validities []tlsfiles.Validity
-	for _, store := range stores {
+	for _, store := range n.config.Certificates {
 		validities = append(validities, store.Validities()...)
 	}
 	slices.SortFunc(validities, func(a, b tlsfiles.Validity) int { return a.NotAfter.Compare(b.NotAfter) })

@@ -1,4 +1,4 @@
-package server
+package status
 
 import (
 	"balsa/internal/keylimit"
@@ -8,9 +8,9 @@ import (
 
 // misplaced adds up the messages that producers have sent to the wrong partitions on this node, by
 // topic. It includes partitions that the node no longer leads.
-func (s *Server) misplaced() map[string]keylimit.Misplaced {
+func (n *Node) misplaced() map[string]keylimit.Misplaced {
 	topics := map[string]keylimit.Misplaced{}
-	for p := range observe.All(s.manager) {
+	for p := range observe.All(n.config.Replicas) {
 		if found := p.Misplaced(); found != nil {
 			sum := topics[p.Topic]
 			sum.Add(*found)
@@ -24,9 +24,9 @@ func (s *Server) misplaced() map[string]keylimit.Misplaced {
 const maxNamedTopics = 100
 
 // queueHealth returns nil if the queues have no problem.
-func (s *Server) queueHealth() *protocol.QueueHealth {
-	h := &protocol.QueueHealth{Misplaced: map[string]protocol.Misplaced{}, Full: s.fullQueues()}
-	for topic, m := range s.misplaced() {
+func (n *Node) queueHealth() *protocol.QueueHealth {
+	h := &protocol.QueueHealth{Misplaced: map[string]protocol.Misplaced{}, Full: n.fullQueues()}
+	for topic, m := range n.misplaced() {
 		if len(h.Misplaced) < maxNamedTopics {
 			h.Misplaced[topic] = protocol.Misplaced(m)
 		}
@@ -38,9 +38,9 @@ func (s *Server) queueHealth() *protocol.QueueHealth {
 }
 
 // fullQueues returns the overflow modes of the queues of which this node leads a full partition.
-func (s *Server) fullQueues() map[string]string {
+func (n *Node) fullQueues() map[string]string {
 	full := map[string]string{}
-	for p := range observe.Queues(s.manager) {
+	for p := range observe.Queues(n.config.Replicas) {
 		if overflow := p.Overflow(); overflow != "" && len(full) < maxNamedTopics {
 			full[p.Topic] = overflow
 		}

@@ -1,4 +1,4 @@
-package server
+package status
 
 import (
 	"strings"
@@ -20,7 +20,7 @@ func TestTopicsWithoutFsyncAreNamed(t *testing.T) {
 	for setting, want := range map[int64]string{1: "10000", 2: "10000, default"} {
 		c := config.Default()
 		c.FlushMessages = setting
-		s := &Server{resolver: cluster.NewResolver(&c)}
+		s := &Node{config: Config{Resolver: cluster.NewResolver(&c)}}
 		if got := nameSome(s.unsyncedTopics(image)); got != want {
 			t.Errorf("with the default %d: %q, want %q", setting, got, want)
 		}

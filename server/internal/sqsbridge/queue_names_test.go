@@ -1,4 +1,4 @@
-package server
+package sqsbridge
 
 import (
 	"strings"
@@ -32,6 +32,7 @@ func TestQueueNames(t *testing.T) {
 		With(grant("configure", "pay", kmsg.ACLOperationDescribeConfigs))
 	defaults := config.Default()
 	q := &queueNames{image: func() *cluster.Image { return image }, resolver: cluster.NewResolver(&defaults)}
+	q.rights = func(access.Caller) *access.Rights { return nil }
 	want := func(user, names string) {
 		t.Helper()
 		if got := strings.Join(q.of(access.Caller{Principal: acl.User(user), Host: "/10.0.0.1"}), " "); got != names {
@@ -42,10 +43,8 @@ func TestQueueNames(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() { q.of(access.Caller{}) }); n > 1 {
 		t.Errorf("a list of the same metadata takes %v allocations", n)
 	}
-	var err error
-	if q.authorizer, err = newAuthorizer(&config.Security{Authorize: true, SuperUsers: []string{"User:admin"}}, q.image); err != nil {
-		t.Fatal(err)
-	}
+	by := &acl.Authorizer{Bindings: image.ACLs, SuperUsers: []acl.Principal{acl.User("admin")}}
+	q.rights = func(c access.Caller) *access.Rights { return access.NewRights(c, by) }
 	want("send", "pay")
 	want("configure", "")
 	add("new", "ack")

@@ -1,21 +1,19 @@
-package server
+package sqsbridge
 
 import (
 	"slices"
 	"sync"
 
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/cluster"
 )
 
 // queueNames lists the queues in this node's metadata. Kafka's requests would have to describe the
 // configs of every topic for that. They cost more, and need a right that senders and workers lack.
 type queueNames struct {
-	image      func() *cluster.Image
-	resolver   *cluster.Resolver
-	authorizer func() *acl.Authorizer // nil: authorisation is off
-	rights     access.Cache
+	image    func() *cluster.Image
+	resolver *cluster.Resolver
+	rights   func(access.Caller) *access.Rights
 
 	mu     sync.Mutex
 	listed *cluster.Image // guarded by mu
@@ -25,12 +23,11 @@ type queueNames struct {
 // of returns the names of the queues that a caller may describe, sorted. The caller owns the
 // result.
 func (q *queueNames) of(caller access.Caller) []string {
-	image := q.image()
-	names := slices.Clone(q.all(image))
-	if q.authorizer == nil {
+	names, rights := slices.Clone(q.all(q.image())), q.rights(caller)
+	if rights == nil {
 		return names
 	}
-	topics := q.rights.Rights(caller, q.authorizer(), image).Topics()
+	topics := rights.Topics()
 	return slices.DeleteFunc(names, func(name string) bool { return !topics.MayDescribe(name) })
 }
 

@@ -1,7 +1,6 @@
-package server
+package sqsbridge
 
 import (
-	"context"
 	"sync"
 
 	"balsa/protocol/queue"
@@ -21,7 +20,7 @@ type queueTopics struct {
 }
 
 // find returns the topic of a queue.
-func (q *queueTopics) find(_ context.Context, name string) (sqs.Topic, bool) {
+func (q *queueTopics) find(name string) (sqs.Topic, bool) {
 	image := q.machine.Image()
 	if t := image.TopicsByName[name]; t != nil {
 		return q.topic(image, t)

@@ -1,4 +1,4 @@
-package server
+package status
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 
 	"balsa/internal/safetext"
 	"balsa/raft"
-	"balsa/server/config"
 	"balsa/server/console"
 	"balsa/server/gateway"
 	"balsa/server/peer"
@@ -16,17 +15,17 @@ import (
 // 32 KiB, and one message lists all clients of a node.
 const maxClientText = 256
 
-// ownClients returns the connections of Kafka and AMQP clients to this node.
-func (s *Server) ownClients() []console.Connection {
+// Clients returns the connections of Kafka and AMQP clients to this node.
+func (n *Node) Clients() []console.Connection {
 	cut := func(text string) string { return text[:min(len(text), maxClientText)] }
 	var all []console.Connection
-	for _, c := range s.frontEnds.kafka.Clients() {
+	for _, c := range n.config.Kafka.Clients() {
 		all = append(all, console.Connection{
 			ClientID: cut(c.ClientID), User: cut(c.User), Address: c.Address, Listener: c.Listener,
 			Software: cut(strings.TrimSpace(c.Name + " " + c.Version)), Received: c.Received,
 		})
 	}
-	for _, c := range s.frontEnds.amqp.Connections() {
+	for _, c := range n.config.AMQP.Connections() {
 		listener := "AMQP, vhost " + safetext.Line(c.VHost)
 		if c.Blocked {
 			listener += ", blocked"
@@ -39,8 +38,8 @@ func (s *Server) ownClients() []console.Connection {
 	return all
 }
 
-// clientsOfOthers implements console.Config.OtherConnections.
-func (s *Server) clientsOfOthers(ctx context.Context) (byNode map[int32][]console.Connection, silent []int32) {
+// ClientsOfOthers implements console.Config.OtherConnections.
+func (n *Node) ClientsOfOthers(ctx context.Context) (byNode map[int32][]console.Connection, silent []int32) {
 	byNode = map[int32][]console.Connection{}
 	record := func(node raft.NodeID, clients clientList, err error) {
 		if err != nil {
@@ -49,22 +48,16 @@ func (s *Server) clientsOfOthers(ctx context.Context) (byNode map[int32][]consol
 		}
 		byNode[int32(node)] = clients
 	}
-	peer.CallEach(ctx, s.peers, s.nodes.Brokers(), connectionsService, peer.Empty{}, record)
+	peer.CallEach(ctx, n.config.Peers, n.config.Nodes.Brokers(), connectionsService, peer.Empty{}, record)
 	return byNode, silent
 }
 
-// trustsPeers says whether another node may ask on behalf of a user. With ACLs it must have proved
-// that it belongs to the cluster.
-func (s *Server) trustsPeers() bool {
-	return !s.config.Authorize || s.config.PeerTLSMode() == config.PeerTLSRequired
-}
-
 // tellClients answers the console of another node, which has checked the rights of its user.
-func (s *Server) tellClients(context.Context, raft.NodeID, peer.Empty) (clientList, error) {
-	if !s.trustsPeers() {
+func (n *Node) tellClients(context.Context, raft.NodeID, peer.Empty) (clientList, error) {
+	if !n.config.Trusted {
 		return nil, gateway.ErrUntrusted
 	}
-	return s.ownClients(), nil
+	return n.Clients(), nil
 }
 
 const connectionsService peer.Service[peer.Empty, clientList] = peer.Connections
