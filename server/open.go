@@ -226,7 +226,7 @@ func (s *Server) openBackground() error {
 		Peers:    s.peers,
 		Metadata: s.metadata,
 		Replicas: s.manager,
-		Outages:  s.nodes,
+		Nodes:    s.nodes,
 		Watch:    s.machine.Watch,
 		Control:  s.controller.Do,
 		Serving:  s.stage.isReady,

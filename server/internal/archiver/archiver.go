@@ -29,6 +29,7 @@ import (
 	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/internal/nodes"
 	"balsa/server/peer"
 )
 
@@ -56,12 +57,11 @@ type Cluster struct {
 	Host     *raft.Host
 	Metadata *raft.Group
 	Peers    *peer.Peers
+	Nodes    *nodes.Table
 	// Registered waits until the node has the cluster's present metadata.
 	Registered func(context.Context) error
 	// RaiseFeature switches cluster.FeatureArchive on.
 	RaiseFeature func(context.Context) error
-	// ClockAgreed allows deletions from the archive, and the markers that date them. It may be nil.
-	ClockAgreed timers.Agreement
 }
 
 // Archiver is safe for concurrent use.

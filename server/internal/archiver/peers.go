@@ -69,7 +69,7 @@ func (a *Archiver) askPeers(
 ) map[raft.NodeID]*nodeState {
 	answers := map[raft.NodeID]*nodeState{}
 	nodes := slices.DeleteFunc(slices.Collect(maps.Keys(a.Machine.Image().Brokers)), func(n raft.NodeID) bool {
-		return !c.Host.Alive(n)
+		return !c.Nodes.Hears(n)
 	})
 	var known knownLists
 	reports := map[uint64]*backup.Report{}

@@ -30,7 +30,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	w.tier = tier.New(tier.Config{
 		Store: a.leased, Led: a.led(), Pace: a.pace, Health: a.health, Logger: a.Logger,
 		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay,
-		Freezes: a.freezes, Idle: a.idle.Load, ClockAgreed: c.ClockAgreed,
+		Freezes: a.freezes, Idle: a.idle.Load, ClockAgreed: c.Nodes.ClockAgreed,
 		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})

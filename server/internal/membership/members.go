@@ -9,6 +9,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server/cluster"
+	"balsa/server/internal/nodes"
 	"balsa/server/partition"
 	"balsa/server/peer"
 )
@@ -20,19 +21,13 @@ type Config struct {
 	Peers    *peer.Peers
 	Metadata *raft.Metadata
 	Replicas *partition.Manager
-	Outages  Outages
+	Nodes    *nodes.Table
 	// Watch returns the metadata, and a channel that is closed when it changes.
 	Watch func() (*cluster.Image, <-chan struct{})
 	// Control sends a request to the controller.
 	Control func(context.Context, kmsg.Request) (kmsg.Response, error)
 	// Serving reports whether the broker serves clients.
 	Serving func() bool
-}
-
-// Outages has the replicas that are out of service. nodes.Table implements it.
-type Outages interface {
-	OutOfService(node raft.NodeID, id raft.GroupID) bool
-	OutagesVersion() uint64 // grows with each change
 }
 
 // Members keeps the members of the cluster and of its Raft groups up to date.
@@ -82,7 +77,7 @@ func New(c Config) *Members {
 		group:  c.Metadata.Group,
 		image:  n.image,
 		recent: n.book.recent,
-		alive:  c.Host.Alive,
+		alive:  c.Nodes.Hears,
 		logger: n.logger,
 	}
 	for _, p := range n.settings.Peers {
@@ -92,7 +87,7 @@ func New(c Config) *Members {
 	m.reassigner.groups = c.Replicas.Groups
 	m.reassigner.group = c.Replicas.Group
 	m.reassigner.image = n.image
-	m.reassigner.outages = c.Outages
+	m.reassigner.outages = c.Nodes
 	m.reassigner.unreadable = c.Host.WithUnreadable
 	m.reassigner.tell = c.Control
 	peer.Handle(c.Peers, joinService, m.joins.serve)

@@ -57,7 +57,7 @@ type reassigner struct {
 	groups     func() []*raft.Group
 	group      func(raft.GroupID) *raft.Group // nil if it is not open
 	image      func() *cluster.Image
-	outages    Outages
+	outages    outages
 	unreadable func() map[raft.GroupID]bool // raft.Host.WithUnreadable
 	// tell sends a request to the controller; it is Controller.Do.
 	tell     func(context.Context, kmsg.Request) (kmsg.Response, error)
@@ -338,4 +338,10 @@ func (r *reassigner) endReassignment(ctx context.Context, g movingGroup, p clust
 	}
 	r.logger.Info("reassignment done", "group", g.ID(), "replicas", p.Target(), "added", p.Adding, "removed", p.Removing)
 	return nil
+}
+
+// outages has the replicas that are out of service. nodes.Table implements it.
+type outages interface {
+	OutOfService(node raft.NodeID, id raft.GroupID) bool
+	OutagesVersion() uint64 // grows with each change
 }
