@@ -46,7 +46,7 @@ func (g *Group) admitLearner(ctx context.Context, node NodeID, incarnation uint6
 // metadata group admits a new one.
 func (g *Group) admitDirectory(ctx context.Context, s *session) error {
 	term, index := g.Leadership().Epoch, g.CommitIndex() // read first: a later admission must get higher ones
-	theirs, err := s.exchangeRosters(ctx)
+	theirs, err := s.rosters.exchangeRosters(ctx)
 	switch {
 	case err != nil:
 		return fmt.Errorf("exchange rosters: %w", err)
@@ -59,7 +59,8 @@ func (g *Group) admitDirectory(ctx context.Context, s *session) error {
 	if _, _, err := g.proven(ctx); err != nil {
 		return err
 	}
-	return g.host.mergeRoster(rosterEntries{g.host.nodeOf(&s.hello): {uint64(term), uint64(index), theirs.id}})
+	entry := rosterEntry{term: uint64(term), index: uint64(index), id: theirs.id}
+	return g.host.directory.mergeRoster(rosterEntries{s.rosters.peerNode(): entry})
 }
 
 // clusterCheck is how often awaitCluster looks for the cluster's id.
@@ -70,7 +71,7 @@ const clusterCheck = 5 * time.Millisecond
 func (h *Host) awaitCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	for h.lacksCluster() {
+	for h.directory.lacksCluster() {
 		if !timers.Sleep(ctx, clusterCheck) {
 			return fmt.Errorf("node %d has not received the cluster's id yet", h.node)
 		}

@@ -1,15 +1,12 @@
 package raft
 
 import (
-	"bytes"
-	"encoding/hex"
-	"reflect"
-	"strings"
 	"testing"
 
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/wiretest"
 )
 
 const goldenGroup = "09000000000000000000000000000007 00000003 "
@@ -40,26 +37,8 @@ func TestGoldenBodies(t *testing.T) {
 		{&appendResponse{NoRetryBackoff: true}, "0000000000000000 0000000000000000 00 01"},
 		{&vote{id, 1, 2, 3, true}, goldenGroup + "0000000000000001 0000000000000002 0000000000000003 01"},
 		{&snapshotRequest{id, install, []byte("s")}, goldenGroup + "01 0000000000000002 0000000000000003 0000000000000004 0000000000000005 0000000163 73"},
-		{&hello{from: 1, to: -1, class: 2, incarnation: 3, cluster: "c"}, "62616c31 00000001 ffffffff 02 0000000000000003 63"},
-		{&hello{class: 2, mark: markCall}, "62616c31 00000000 00000000 82 0000000000000000"},
-		{&hello{class: 2, mark: markAnswer}, "62616c31 00000000 00000000 62 0000000000000000"},
-		{
-			&roster{7, directoryMember, rosterEntries{{"c", 3}: {9, 4, 5}}},
-			"02 0000000000000007 02 01 0163 00000003 09 0000000000000004 0000000000000005",
-		},
 		{&nodeStatus{draining: true, space: SpaceCritical}, "07"},
 		{&nodeStatus{draining: true, withdrawn: true}, "81"},
-		{
-			&stamps{stamp{1, 2, 3, 4, pastRuns{}}, map[clusterNode]stamp{{"c", 3}: {5, 6, 7, 8, pastRuns{}}}},
-			"01 0000000000000001 0000000000000002 03 04 01 0163 00000003 0000000000000005 0000000000000006 07 08",
-		},
-		{
-			&rosterFrame{&roster{7, directoryMember, rosterEntries{}}, stamps{
-				stamp{1, 2, 3, 4, pastRuns{{9, 1}}}, map[clusterNode]stamp{},
-			}, true},
-			"02 0000000000000007 02 00  01 0000000000000001 0000000000000002 03 04 00" +
-				"01 0000000000000002 0901 0000 0000 0000 0000 0000 0000 0000  01",
-		},
 		{&preVoteRequest{group: id, handsOver: true}, goldenGroup + "01 09"},
 		{
 			&preVoteResponse{leader: 1, abstains: true, term: 2, end: logEnd{term: 3, index: 4}, candidacy: true},
@@ -70,14 +49,7 @@ func TestGoldenBodies(t *testing.T) {
 		{&memberRequest{memberAdmit, id, 1, 2, 3}, "01 01" + goldenGroup + "0000000000000001 0000000000000002 0000000000000003"},
 		{&point, "01 0000000000000001 00000002 0000000000000003 0000000000000004 0000000000000005 02 0002 01d804 6d"},
 	} {
-		want, err := hex.DecodeString(strings.ReplaceAll(c.want, " ", ""))
-		if got := wire.Append(nil, c.m); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%T is encoded as\n %x, want\n %x (%v)", c.m, got, want, err)
-		}
-		got := reflect.New(reflect.TypeOf(c.m).Elem()).Interface().(wire.Message)
-		if err := wire.Decode(want, got); err != nil || !reflect.DeepEqual(got, c.m) {
-			t.Errorf("decoded %+v, want %+v (%v)", got, c.m, err)
-		}
+		wiretest.Golden(t, c.m, c.want)
 	}
 }
 

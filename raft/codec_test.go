@@ -136,3 +136,24 @@ func TestGroupIDRoundTrip(t *testing.T) {
 		}
 	}
 }
+
+func FuzzInboundBodies(f *testing.F) {
+	f.Add(uint8(frameAppend), wire.Append(nil, &appendHeader{count: 1, batches: true}))
+	f.Add(uint8(frameVote), wire.Append(nil, &vote{term: 3}))
+	f.Fuzz(func(t *testing.T, typ uint8, body []byte) {
+		switch frameType(typ) {
+		case frameAppend:
+			if _, req, err := decodeAppend(2, body); err == nil && len(req.Entries) > len(body) {
+				t.Errorf("%d entries from %d bytes", len(req.Entries), len(body))
+			}
+		case frameVote:
+			_ = decodeBody(body, &vote{})
+		case frameSnapshot:
+			_ = decodeBody(body, &snapshotRequest{})
+		case frameCall:
+			_, _ = decodePosition(body)
+			_ = decodeBody(body, &memberRequest{})
+			_ = decodeBody(body, &report{})
+		}
+	})
+}

@@ -11,8 +11,6 @@ import (
 // entries would mix two histories. So while one process of a node answers, no other is let in.
 
 const (
-	// anonymous is the incarnation of a caller that is no Host, see Introduce.
-	anonymous = 1
 	// duplicateProof is how long two processes must live side by side until one counts as a copy. A
 	// process that has ended seems alive for a shorter time.
 	duplicateProof = 5 * time.Second
@@ -68,8 +66,8 @@ func (p *peer) checkNoCopy(incarnation uint64) error {
 // checkSingle returns an error if the caller is not the process of its node that this host is
 // connected to.
 func (h *Host) checkSingle(caller hello) error {
-	p := h.peer(caller.from)
-	if p == nil || caller.incarnation == anonymous || caller.incarnation == p.incarnation.Load() {
+	p := h.peer(NodeID(caller.from))
+	if p == nil || caller.incarnation == p.incarnation.Load() {
 		return nil
 	}
 	if s := p.current(); s == nil || s.incarnation == caller.incarnation || !h.Alive(p.node) {

@@ -18,7 +18,7 @@ func TestACopyOfALivingNodeIsRefused(t *testing.T) {
 		const copied, newDisk = 77, 99
 		greet := func(incarnation uint64, cluster, refusal string) {
 			t.Helper()
-			caller := newConn(c.dialSilently(t), &buffers{})
+			caller := testConn(c.dialSilently(t))
 			_, err := caller.greet(hello{from: 2, to: 1, mark: markCall, incarnation: incarnation, cluster: cluster})
 			if err == nil {
 				_, err = caller.roundTrip(frameRoster, wire.Append(nil, &rosterFrame{roster: &roster{id: 5}}))

@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"balsa/internal/bytepool"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/vfs"
@@ -180,7 +181,7 @@ func readAhead(r io.Reader, delay time.Duration) <-chan lateFrame {
 	frames := make(chan lateFrame, 1024)
 	go func() {
 		defer close(frames)
-		for pool := new(buffers); ; {
+		for pool := new(bytepool.Pool); ; {
 			f, err := readFrame(r, pool, maxFrame)
 			if err != nil {
 				return

@@ -3,7 +3,6 @@ package raft
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	hraft "github.com/hashicorp/raft"
@@ -144,7 +143,7 @@ func (g *Group) admitItself() error {
 		return nil
 	}
 	if g.id == MetadataGroup {
-		if err := g.host.roster.advance(directoryMember); err != nil {
+		if err := g.host.directory.advance(directoryMember); err != nil {
 			return err
 		}
 	}
@@ -179,49 +178,4 @@ func (m *Metadata) Load(machine StateMachine, last log.Index) error {
 		}
 	}
 	return state.err()
-}
-
-// Directory describes a node's data directory.
-type Directory struct {
-	ID      uint64 `json:"id"`
-	Joining bool   `json:"joining,omitempty"`
-	// Listed says that the roster names this directory, so the node's earlier ones are refused.
-	//
-	// Deprecated: use Joining, which says whether the directory is admitted.
-	Listed bool   `json:"listed,omitempty"`
-	Term   uint64 `json:"term,omitempty"` // the latest one in the roster
-	// Refused says that Host.Refusal is not nil. Forked adds that the directory's metadata may have entries
-	// that the cluster's never had. Without it, that log is only shorter.
-	Refused bool `json:"refused,omitempty"`
-	Forked  bool `json:"forked,omitempty"`
-	// Lost says that the refusal comes from a recovery. Objector is the peer that refuses, or NoNode.
-	Lost     bool   `json:"-"`
-	Objector NodeID `json:"-"`
-}
-
-// Directory returns that of this node.
-func (h *Host) Directory() Directory {
-	r := h.roster.current.Load()
-	d := Directory{ID: uint64(r.id), Joining: r.state != directoryMember, Objector: NoNode}
-	if refusal := h.objections.verdict.Load(); refusal != nil {
-		d.Refused, d.Forked, d.Objector = true, refusal.forked, refusal.by
-		d.Lost = errors.Is(refusal.err, givenUpError{})
-	}
-	for _, e := range r.joined {
-		d.Listed, d.Term = d.Listed || e.id == r.id, max(d.Term, e.term)
-	}
-	return d
-}
-
-// noDirectory is the id in the roster for a node that is lost. Real ids are odd.
-const noDirectory = 2
-
-// ShutOut refuses all directories of some nodes, except the one with the given ID, which may be 0.
-// The metadata group can admit new ones after the entry with term and index.
-func (h *Host) ShutOut(cluster string, except map[NodeID]uint64, term uint64, index log.Index) error {
-	entries := rosterEntries{}
-	for node, id := range except {
-		entries[clusterNode{cluster, node}] = rosterEntry{term, uint64(index), directoryID(cmp.Or(id, noDirectory))}
-	}
-	return h.mergeRoster(entries)
 }

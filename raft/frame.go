@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"balsa/internal/bytepool"
+	"balsa/internal/wire"
 )
 
 // frameType is the type of a frame. Nodes exchange frames: a length (of the bytes after it), a
@@ -28,7 +29,7 @@ const (
 	frameRoster
 
 	frameResponse frameType = 0x80 // added to the type of the request
-	frameError    frameType = 0xff // body: see encodeError
+	frameError    frameType = 0xff // body: see endpoint.encodeError
 )
 
 const (
@@ -42,19 +43,23 @@ const (
 	frameGrowth = 8
 )
 
-var errFrame = errors.New(malformedText)
+var (
+	// errFrame marks bytes of another node that cannot be decoded.
+	errFrame = errors.New("malformed frame")
+	// errUnreachable means that there is no connection to the node.
+	errUnreachable = errors.New("node unreachable")
+)
 
-// buffers is the pool for the memory of frames.
-type buffers = bytepool.Pool
-
+// frame is a request or a response.
 type frame struct {
 	typ         frameType
 	id          uint64
 	body        []byte            // from the pool
-	cost        int64             // taken from inbound.memory
-	reservation *frameReservation // in the memory of all connections; nil: cost counts in inbound.own
+	cost        int64             // taken from accepted.memory
+	reservation *frameReservation // in the memory of all connections; nil: cost counts in accepted.own
 }
 
+// putFrameHeader writes the header of a frame to the beginning of b.
 func putFrameHeader(b []byte, typ frameType, id uint64, bodyLen int) {
 	binary.BigEndian.PutUint32(b, uint32(bodyLen+frameHeaderLen-4))
 	b[4] = byte(typ)
@@ -63,7 +68,7 @@ func putFrameHeader(b []byte, typ frameType, id uint64, bodyLen int) {
 
 // readFrame reads one frame whose body has at most `most` bytes. The caller returns the body to the
 // pool.
-func readFrame(r io.Reader, pool *buffers, most int64) (frame, error) {
+func readFrame(r io.Reader, pool *bytepool.Pool, most int64) (frame, error) {
 	var h [frameHeaderLen]byte
 	if _, err := io.ReadFull(r, h[:]); err != nil {
 		return frame{}, err
@@ -95,4 +100,14 @@ func readFrame(r io.Reader, pool *buffers, most int64) (frame, error) {
 		copy(larger, buf)
 		buf = larger
 	}
+}
+
+// decodeMessage reads a message from the beginning of a frame's body. Bytes after it are no error, so
+// that a later release can add fields.
+func decodeMessage(body []byte, m wire.Message) error {
+	d := wire.Decoder{B: body}
+	if m.Fields(d.Fields()); d.Err != nil {
+		return fmt.Errorf("%w: %w", errFrame, d.Err)
+	}
+	return nil
 }

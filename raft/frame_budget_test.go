@@ -9,7 +9,7 @@ import (
 )
 
 // beginFrame sends the header of a request, and no more.
-func (c *testCluster) beginFrame(t *testing.T, size int) *conn {
+func (c *testEndpoint) beginFrame(t *testing.T, size int) *conn {
 	t.Helper()
 	stranger := c.connect(t)
 	header := make([]byte, frameHeaderLen)
@@ -29,26 +29,26 @@ func (b *frameBudget) reservations() (held, waiting int) {
 
 func TestUnfinishedFramesShareALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 3, everyAppend, quick)
-		defer c.stop()
-		large := c.nodes[0].host.frames.large
+		c := listenInBubble(t)
+		large := c.frames.large
 		for i, wantWaiting := range []int{0, 0, 1, 2} {
 			c.beginFrame(t, largeMemory/2)
 			if held, waiting := large.reservations(); held != min(i+1, 2) || waiting != wantWaiting {
 				t.Errorf("of %d frames %d are read and %d wait", i+1, held, waiting)
 			}
 		}
-		c.same(c.write("beside them", 3))
+		if _, err := c.connect(t).roundTrip(frameAppend, make([]byte, firstRead/2)); err != nil {
+			t.Errorf("a smaller request beside them: %v", err)
+		}
 	})
 }
 
 // While others wait, an unfinished frame loses its memory, and a complete one keeps it.
 func TestLateFramesMakeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 1, everyAppend, quick)
-		defer c.stop()
+		c := listenInBubble(t)
 		const size = 1 << 20
-		common := c.nodes[0].host.frames.common
+		common := c.frames.common
 		complete, err := common.acquire(t.Context(), memory.PeerRequests.Bytes()-size, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -63,7 +63,7 @@ func TestLateFramesMakeRoom(t *testing.T) {
 		if err := node.write(frameCall, 1, make([]byte, size/2), nil); err != nil {
 			t.Fatal(err)
 		}
-		_, _ = node.answer(frameCall) // there is no such service
+		_, _ = node.answer(frameCall)
 		if _, err := late.nc.Read(make([]byte, 1)); err == nil || time.Since(began) > pressedGrace {
 			t.Errorf("the unfinished frame ended after %v: %v", time.Since(began), err)
 		}

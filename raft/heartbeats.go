@@ -152,9 +152,9 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 			if h.lastAnswer.longAgo(beatParts * timing.frameEvery()) {
 				wg.Go(func() { h.probe(ctx, s) })
 			}
-			if s.isStale() {
+			if s.rosters.isStale() {
 				// Heartbeats carry no entries, so they do not wait for the peer's fsync.
-				wg.Go(func() { s.refresh(ctx) })
+				wg.Go(func() { s.rosters.refresh(ctx) })
 			}
 			pause = timing.frameEvery()
 		}
@@ -179,7 +179,7 @@ type responseWatch struct {
 // connection is silent: a firewall may drop the packets of only that one.
 func (w *responseWatch) arrived(s *session, t Timing) bool {
 	before := *w
-	w.all, w.control = s.responses(), s.conns[classControl].responses.Load()
+	w.all, w.control = s.responses(), s.conns[classControl].responseCount()
 	if w.control != before.control {
 		w.controlAt = time.Now()
 	}
@@ -260,12 +260,12 @@ func (in *inbound) heartbeats(f frame) {
 		}
 		a := &answers[i]
 		a.group, a.joins = g, g.Joining()
-		if g.hearsAgain(in.caller.from, term, &now) {
+		if g.hearsAgain(in.from, term, &now) {
 			a.term = term
 			continue
 		}
 		a.later = make(chan hraft.RPCResponse, 1)
-		g.trans.heartbeat(in.caller.from, term, a.later)
+		g.trans.heartbeat(in.from, term, a.later)
 	}
 	body := wire.Encoder{B: in.host.pool.Get(1 + n*(1+appendResponseLen))[:0]}
 	status := in.host.status()

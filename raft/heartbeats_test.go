@@ -1,9 +1,12 @@
 package raft
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"balsa/log/batch"
 )
 
 // pair returns two nodes. Node 1 leads two groups, so each of its frames has a heartbeat.
@@ -69,7 +72,7 @@ func TestOldAnswerDoesNotReviveAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := pair(t).nodes[1]
 		p := newPeer(n.Host, 2) // its loops do not run, as in a pause
-		c, _, err := p.dial(t.Context(), classControl, 0)
+		c, _, err := p.dial(t.Context(), n.directory.newExchange(), classControl, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,6 +88,28 @@ func TestOldAnswerDoesNotReviveAPeer(t *testing.T) {
 		h.exchange(t.Context(), s, nil)
 		if !h.alive() {
 			t.Error("the peer is not alive after a prompt answer")
+		}
+	})
+}
+
+// Heartbeats have their own connection, so they do not show that appends get lost.
+func TestSilentDataConnectionIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 2, 0)
+		f.start()
+		f.open(0, 1)
+		f.awaitLeaders(0, 1)
+		id := f.leader(0).Leader
+		p := f.nodes[id].peer(3 - id)
+		silent := p.current()
+		f.loseRequests(func(r lostRequest) bool {
+			return r.from == id && r.class == classData && p.current() == silent
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err := f.nodes[id].group(0).Propose(batch.KindData, batch.Build([][]byte{[]byte("a")}, 1)).Wait(ctx)
+		if err != nil || p.current() == silent {
+			t.Errorf("the link is new: %t; %v", p.current() != silent, err)
 		}
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/bytepool"
 	"balsa/internal/histogram"
 	"balsa/internal/invariant"
 	"balsa/internal/throttle"
@@ -57,40 +58,34 @@ type Service func(ctx context.Context, from NodeID, payload []byte) ([]byte, err
 
 // Host runs the Raft groups of one node. All methods are safe for concurrent use.
 type Host struct {
-	node         NodeID
-	logger       *slog.Logger
-	timing       Timing
-	dial         func(ctx context.Context, node NodeID, failed int) (net.Conn, error)
-	secure       func(ctx context.Context, nc net.Conn) (net.Conn, error) // may be nil
-	identify     func(nc net.Conn, node NodeID) error                     // may be nil
-	newcomers    newcomers
-	frames       frameBudgets
-	large        *largePositions
-	connWarnings throttle.LogLines[string]
-	cluster      func() string
-	space        func() Space
-	lowPeers     atomic.Int32 // number of peers that reported less than SpaceAmple
-	incarnation  uint64
-	draining     atomic.Bool
-	withdrawn    atomic.Bool  // by Withdraw, or because of a Refusal
-	cutTime      atomic.Int64 // see PlanCut, in ns since 1970; 0: none
-	stable       *stableDB
-	roster       *rosterStore
-	stamps       stampStore
-	objections   objections
-	notices      notices
-	pool         buffers
-	answers      sync.Pool // empty channels for answers of the library
-	events       leadershipEvents
-	throttle     rateLimiter
-	commits      histogram.Histogram
-	elections    elections
-	deferral     deferral
-	quiet        quietWrites
-	budget       *throttle.Disk // may be nil
+	node        NodeID
+	logger      *slog.Logger
+	timing      Timing
+	dial        func(ctx context.Context, node NodeID, failed int) (net.Conn, error)
+	endpoint    endpoint
+	directory   *keeper
+	large       *largePositions
+	cluster     func() string
+	space       func() Space
+	lowPeers    atomic.Int32 // number of peers that reported less than SpaceAmple
+	draining    atomic.Bool
+	withdrawn   atomic.Bool  // by Withdraw, or because of a Refusal
+	withdrawing sync.Mutex   // held during changes of withdrawn
+	sick        atomic.Bool  // see Withdraw
+	cutTime     atomic.Int64 // see PlanCut, in ns since 1970; 0: none
+	stable      *stableDB
+	notices     notices
+	pool        bytepool.Pool
+	answers     sync.Pool // empty channels for answers of the library
+	events      leadershipEvents
+	throttle    rateLimiter
+	commits     histogram.Histogram
+	elections   elections
+	deferral    deferral
+	quiet       quietWrites
+	budget      *throttle.Disk // may be nil
 
-	learnsCluster bool // HostConfig.Cluster was given
-	used          bool // HostConfig.Used, or the term store had terms at the start
+	used bool // HostConfig.Used, or the term store had terms at the start
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -118,26 +113,22 @@ func NewHost(c HostConfig) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{
-		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, secure: c.Secure, identify: c.Identify, stable: stable,
-		cluster: c.Cluster, space: c.Space, listener: c.Listener, groups: map[GroupID]*Group{}, awaited: map[GroupID]*awaitedGroup{}, linked: make(chan struct{}), peers: map[NodeID]*peer{},
-		services: map[uint8]Service{}, frames: newFrameBudgets(), large: newLargePositions(), budget: c.Budget,
+		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, stable: stable,
+		cluster: c.Cluster, space: c.Space, listener: c.Listener, budget: c.Budget, large: newLargePositions(),
+		groups: map[GroupID]*Group{}, awaited: map[GroupID]*awaitedGroup{}, linked: make(chan struct{}),
+		peers: map[NodeID]*peer{}, services: map[uint8]Service{},
 	}
 	h.used = c.Used || stable.hasTerms()
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }
 	}
-	if h.learnsCluster = h.cluster != nil; !h.learnsCluster {
+	if h.cluster == nil {
 		h.cluster = func() string { return "" }
 	}
-	self := func() clusterNode { return clusterNode{h.cluster(), h.node} }
-	if h.roster, err = openRosterStore(self, stable, h.weighObjections); err != nil {
+	if err := h.initEndpoint(c); err != nil {
 		return nil, errors.Join(err, stable.Close())
 	}
-	h.openObjections()
-	if h.incarnation, err = newIncarnation(); err != nil {
-		return nil, errors.Join(err, stable.Close())
-	}
-	if err := h.openStamps(); err != nil {
+	if err := h.openDirectory(c); err != nil {
 		return nil, errors.Join(err, stable.Close())
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
@@ -150,10 +141,22 @@ func NewHost(c HostConfig) (*Host, error) {
 	h.running.Go(func() { h.seekLeaders(h.ctx) })
 	h.running.Go(func() { keepScrubbing(h.ctx, stable.scrub) })
 	if h.listener != nil {
-		h.running.Go(h.accept)
-		h.running.Go(func() { h.keepStamps(h.ctx) })
+		h.running.Go(func() { h.endpoint.listen(h.ctx, h.listener, h.newInbound) })
+		h.running.Go(func() { h.directory.keepStamps(h.ctx) })
 	}
 	return h, nil
+}
+
+func (h *Host) initEndpoint(c HostConfig) error {
+	incarnation, err := newIncarnation()
+	h.endpoint = endpoint{
+		node: int32(h.node), incarnation: incarnation, cluster: h.cluster, pool: &h.pool, logger: h.logger,
+		secure: c.Secure, encodeError: encodeError, decodeError: decodeError,
+	}
+	if c.Identify != nil {
+		h.endpoint.identify = func(nc net.Conn, node int32) error { return c.Identify(nc, NodeID(node)) }
+	}
+	return err
 }
 
 // CommitTimes returns how long the proposals of this node took until they were committed and applied.
@@ -254,45 +257,6 @@ func (h *Host) Remove(id GroupID) error {
 	}
 	return nil
 }
-
-func (h *Host) accept() {
-	for {
-		nc, err := h.listener.Accept()
-		if errors.Is(err, net.ErrClosed) || h.ctx.Err() != nil {
-			if err == nil {
-				_ = nc.Close() // otherwise the peer waits for dialTimeout before it dials again
-			}
-			return
-		}
-		if err != nil {
-			// Most likely the process has no file descriptors left. Some will be free later.
-			h.logger.Error("accepting a peer failed, trying again", "err", err)
-			timers.Sleep(h.ctx, acceptPause)
-			continue
-		}
-		if !h.newcomers.add(nc) {
-			h.warnConn(time.Now(), "refused a connection to the peer port", hostOf(nc), errTooMany)
-			_ = nc.Close()
-			continue
-		}
-		h.running.Go(func() {
-			in := newInbound(h, nc)
-			if err := in.serve(h.ctx); err != nil && h.ctx.Err() == nil {
-				var peer []any
-				if in.caller.from != NoNode {
-					peer = []any{"peer", in.caller.from}
-				}
-				h.warnConn(time.Now(), "peer connection ended", hostOf(nc), err, peer...)
-			}
-			_ = nc.Close()
-			h.newcomers.remove(nc)
-		})
-	}
-}
-
-var errTooMany = errors.New("there are too many connections from there, or in total")
-
-const acceptPause = 100 * time.Millisecond
 
 // Drain tells the other nodes to hand no more leaderships to this one. Call it before this node
 // hands over its own.

@@ -1,51 +1,28 @@
 package raft
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
-	"golang.org/x/sync/semaphore"
 
 	"balsa/internal/wire"
 )
 
-// inbound is one accepted connection. It reads requests of one peer, and answers them in any order.
+// inbound answers the requests of one accepted connection. It implements handler.
 type inbound struct {
-	host   *Host
-	nc     net.Conn            // replaced by greet; see HostConfig.Secure
-	caller greeting            // its from is NoNode until greet has admitted it
-	memory *semaphore.Weighted // bytes of requests that are not answered yet
-	own    atomic.Int64        // the part of them that counts in no frameBudget
-	out    outbox
-	parts  partCollector
-
-	handlers sync.WaitGroup
-	calls    chan frame   // to the handlers that wait in nextCall; unbuffered
-	idle     atomic.Int32 // their number
+	*accepted
+	host     *Host
+	from     NodeID
+	greeting greeting // zero if the caller is anonymous
+	parts    partCollector
 }
 
 const (
-	// greetTimeout bounds the time until a caller has said who it is, and proved it.
-	greetTimeout = 5 * time.Second
-	// maxHello bounds the first frame of a caller.
-	maxHello = 1 << 10
-	// inboundMemory bounds the memory of requests that are not answered yet. Further ones are not
-	// read meanwhile. Each counts as smallRequest bytes at least, because it needs a goroutine.
-	inboundMemory = maxFrame
-	smallRequest  = 4 << 10
-	// A request that has begun must be complete after frameTimeout, or later if it is long: it must
-	// arrive at frameRate bytes per second.
-	frameTimeout = 30 * time.Second
-	frameRate    = 64 << 10
 	// openGrace is how long a request waits for its group to open. Replicas of a new topic open at
 	// slightly different times, and a refused vote would cost an election timeout.
 	openGrace = time.Second
@@ -54,95 +31,72 @@ const (
 	beatGrace = 250 * time.Millisecond
 )
 
-func newInbound(h *Host, nc net.Conn) *inbound {
-	return &inbound{
-		host: h, nc: nc, caller: greeting{hello: hello{from: NoNode}}, calls: make(chan frame),
-		memory: semaphore.NewWeighted(inboundMemory), out: outbox{nc: nc, pool: &h.pool}, parts: partCollector{limits: h.large},
-	}
+func (h *Host) newInbound(in *accepted) handler {
+	return &inbound{accepted: in, host: h, from: NodeID(in.caller.from), parts: partCollector{limits: h.large}}
 }
 
-// serve reads requests until the connection breaks or ctx ends.
-func (in *inbound) serve(ctx context.Context) error {
-	defer in.parts.drop()
-	defer in.handlers.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	accepted := in.nc
-	stop := context.AfterFunc(ctx, func() { _ = accepted.Close() }) // unblocks the reads below
-	defer stop()
-	if ok, err := in.greet(ctx); !ok || err != nil {
-		return err
+// open exchanges the rosters.
+func (in *inbound) open() (err error) {
+	if in.caller.incarnation == anonymous {
+		return nil // an operator's command, or a node that asks to join
 	}
-	in.host.newcomers.named(accepted)
-	r := bufio.NewReaderSize(in.nc, 64<<10)
-	for {
-		if _, err := r.Peek(1); err != nil {
-			return nil // the peer ended the connection, or is gone: its own link says more
-		}
-		// The caller may have connected before this node had reached the original.
-		if err := cmp.Or(in.host.checkDirectories(&in.caller), in.host.checkSingle(in.caller.hello)); err != nil {
-			return err
-		}
-		f, err := in.read(ctx, r)
-		if err != nil {
-			if ctx.Err() != nil {
-				return nil
-			}
-			return fmt.Errorf("read a request: %w", err)
-		}
-		in.dispatch(ctx, f)
-	}
+	in.greeting, err = in.host.directory.greetCaller(in.accepted, in.host.checkSingle)
+	return err
 }
 
-// respond answers a request and returns its memory to the pool.
-func (in *inbound) respond(f frame, body []byte, err error) {
-	typ := f.typ | frameResponse
-	if err != nil {
-		typ, body = frameError, encodeError(err)
+// check repeats the checks of open. The caller may have connected before this node had reached the original.
+func (in *inbound) check() error {
+	if in.caller.incarnation == anonymous {
+		return nil
 	}
-	buf := in.host.pool.Get(frameHeaderLen + len(body))
-	putFrameHeader(buf, typ, f.id, len(body))
-	copy(buf[frameHeaderLen:], body)
-	in.host.pool.Put(f.body) // not earlier: the answer may use the request's memory
-	in.release(f)
-	if err := in.out.write(buf); err != nil {
-		_ = in.nc.Close() // serve then returns the reason
-	}
+	return cmp.Or(in.host.directory.checkDirectories(&in.greeting), in.host.checkSingle(in.caller))
 }
 
-// dispatch starts a request on its own goroutine. A slow group, disk or service must not delay the
-// others that share the connection.
-func (in *inbound) dispatch(ctx context.Context, f frame) {
+// end drops the parts of a position that is incomplete.
+func (in *inbound) end() { in.parts.drop() }
+
+// handle serves a request.
+func (in *inbound) handle(ctx context.Context, f frame) {
 	switch f.typ {
 	case frameHeartbeats:
-		in.handlers.Go(func() { in.heartbeats(f) })
+		in.heartbeats(f)
 	case frameAppend:
-		in.handlers.Go(func() { in.append(ctx, f) })
+		in.append(ctx, f)
 	case frameVote, frameTimeoutNow:
-		in.handlers.Go(func() { in.election(ctx, f) })
+		in.election(ctx, f)
 	case framePart:
-		in.handlers.Go(func() { in.part(ctx, f) })
+		in.part(ctx, f)
 	case frameSnapshot, frameLargeSnapshot:
-		in.handlers.Go(func() { in.snapshot(ctx, f) })
+		in.snapshot(ctx, f)
 	case frameRoster:
-		in.handlers.Go(func() { in.roster(f) })
+		in.host.directory.answerRoster(in.accepted, f)
 	case frameCall:
-		in.startCall(ctx, f)
+		in.call(ctx, f)
 	default:
 		in.respond(f, nil, fmt.Errorf("%w: type %#x", errFrame, f.typ))
 	}
 }
 
+func (in *inbound) call(ctx context.Context, f frame) {
+	if len(f.body) == 0 {
+		in.respond(f, nil, frameErr(wire.ErrTruncated))
+		return
+	}
+	service, payload := f.body[0], f.body[1:]
+	answer, err := in.host.answer(ctx, in.from, service, payload)
+	in.respond(f, answer, err)
+}
+
 func (in *inbound) append(ctx context.Context, f frame) {
-	h, req, err := decodeAppend(in.caller.from, f.body)
+	h, req, err := decodeAppend(in.from, f.body)
 	if err != nil {
-		in.host.logger.Error("refused entries from a peer", "peer", in.caller.from, "group", h.group, "err", err)
+		in.host.logger.Error("refused entries from a peer", "peer", in.from, "group", h.group, "err", err)
 		in.respond(f, nil, err)
 		return
 	}
 	group, err := in.host.awaitGroup(ctx, h.group, openGrace)
 	if err == nil {
-		err = group.checkAppend(in.caller.from, req)
+		err = group.checkAppend(in.from, req)
 	}
 	if err != nil {
 		in.respond(f, nil, err)
@@ -253,7 +207,7 @@ func (in *inbound) election(ctx context.Context, f frame) {
 	switch f.typ {
 	case frameVote:
 		cmd = &hraft.RequestVoteRequest{
-			RPCHeader: rpcHeader(in.caller.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
+			RPCHeader: rpcHeader(in.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
 			LeadershipTransfer: v.transfer,
 		}
 	default:
@@ -265,7 +219,7 @@ func (in *inbound) election(ctx context.Context, f frame) {
 			in.respond(f, nil, errStalled)
 			return
 		}
-		cmd = &hraft.TimeoutNowRequest{RPCHeader: rpcHeader(in.caller.from)}
+		cmd = &hraft.TimeoutNowRequest{RPCHeader: rpcHeader(in.from)}
 	}
 	resp, err := in.deliver(ctx, v.group, hraft.RPC{Command: cmd})
 	if err != nil {
@@ -286,14 +240,14 @@ func (in *inbound) snapshot(ctx context.Context, f frame) {
 		err = in.parts.complete(&r)
 	}
 	if err == nil {
-		err = in.host.checkInstall(ctx, in.caller.from, &r)
+		err = in.host.checkInstall(ctx, in.from, &r)
 	}
 	if err != nil {
 		in.respond(f, nil, err)
 		return
 	}
 	g, req := r.group, &r.install
-	req.RPCHeader, req.Size = rpcHeader(in.caller.from), int64(len(r.snapshot))
+	req.RPCHeader, req.Size = rpcHeader(in.from), int64(len(r.snapshot))
 	rpc := hraft.RPC{Command: req, Reader: bytes.NewReader(r.snapshot)}
 	if group := in.host.lookup(g); group != nil && group.holds(req.LastLogIndex, req.LastLogTerm) {
 		// The log must stay as it is (Ongaro and Ousterhout, "In Search of an Understandable

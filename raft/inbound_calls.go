@@ -2,8 +2,6 @@ package raft
 
 import (
 	"context"
-
-	"balsa/internal/wire"
 )
 
 // maxIdleHandlers bounds the goroutines of a connection that wait for its next call. A service needs
@@ -11,13 +9,13 @@ import (
 const maxIdleHandlers = 8
 
 // startCall passes a call to a waiting goroutine, or else to a new one.
-func (in *inbound) startCall(ctx context.Context, f frame) {
+func (in *accepted) startCall(ctx context.Context, f frame) {
 	select {
 	case in.calls <- f:
 	default:
 		in.handlers.Go(func() {
 			for ok := true; ok; f, ok = in.nextCall(ctx) {
-				in.call(ctx, f)
+				in.handler.handle(ctx, f)
 				f.body = nil // it must not stay in memory during the wait
 			}
 		})
@@ -25,7 +23,7 @@ func (in *inbound) startCall(ctx context.Context, f frame) {
 }
 
 // nextCall waits for a call. It returns false if enough goroutines wait already, or ctx ends.
-func (in *inbound) nextCall(ctx context.Context) (frame, bool) {
+func (in *accepted) nextCall(ctx context.Context) (frame, bool) {
 	defer in.idle.Add(-1)
 	if in.idle.Add(1) > maxIdleHandlers {
 		return frame{}, false
@@ -36,14 +34,4 @@ func (in *inbound) nextCall(ctx context.Context) (frame, bool) {
 	case <-ctx.Done():
 		return frame{}, false
 	}
-}
-
-func (in *inbound) call(ctx context.Context, f frame) {
-	if len(f.body) == 0 {
-		in.respond(f, nil, frameErr(wire.ErrTruncated))
-		return
-	}
-	service, payload := f.body[0], f.body[1:]
-	answer, err := in.host.answer(ctx, in.caller.from, service, payload)
-	in.respond(f, answer, err)
 }

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -10,22 +9,21 @@ import (
 
 func TestCallsDoNotWaitForEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := newBubbleCluster(t, 2, everyAppend, quick)
-		defer c.stop()
-		c.leader()
+		c := listenInBubble(t)
 		var begun atomic.Int32
 		release := make(chan struct{})
-		c.nodes[1].host.Handle(7, func(_ context.Context, _ NodeID, payload []byte) ([]byte, error) {
+		c.serve = func() {
 			begun.Add(1)
 			<-release
-			return payload, nil
-		})
+		}
+		caller := c.connect(t)
+		go caller.readResponses()
 		const calls = 3 * maxIdleHandlers
 		for round := range 2 { // the second finds waiting goroutines
 			var callers sync.WaitGroup
 			for i := range byte(calls) {
 				callers.Go(func() {
-					got, err := c.nodes[0].host.Call(t.Context(), 2, 7, []byte{i})
+					got, err := caller.request(t.Context(), frameCall, []byte{i}, nil)
 					if err != nil || len(got) != 1 || got[0] != i {
 						t.Errorf("call %d: %v, %v", i, got, err)
 					}
@@ -46,7 +44,7 @@ func TestCallsDoNotWaitForEachOther(t *testing.T) {
 
 func TestFewGoroutinesWaitForCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := &inbound{calls: make(chan frame)}
+		in := &accepted{calls: make(chan frame)}
 		var ended atomic.Int32
 		for range maxIdleHandlers + 1 {
 			go func() {

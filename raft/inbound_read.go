@@ -12,7 +12,7 @@ import (
 const ownMemory = 64 << 10
 
 // read reads a request that has begun. After an error the connection must end.
-func (in *inbound) read(ctx context.Context, r *bufio.Reader) (frame, error) {
+func (in *accepted) read(ctx context.Context, r *bufio.Reader) (frame, error) {
 	late := r.Buffered() < frameHeaderLen
 	if late {
 		if err := in.nc.SetReadDeadline(time.Now().Add(frameTimeout)); err != nil {
@@ -41,13 +41,13 @@ func (in *inbound) read(ctx context.Context, r *bufio.Reader) (frame, error) {
 }
 
 // readWhole reads a frame of size bytes. late says that the read needs a deadline.
-func (in *inbound) readWhole(r *bufio.Reader, size int64, late bool) (frame, error) {
+func (in *accepted) readWhole(r *bufio.Reader, size int64, late bool) (frame, error) {
 	if late {
 		if err := in.nc.SetReadDeadline(time.Now().Add(frameTimeout + time.Duration(size/frameRate)*time.Second)); err != nil {
 			return frame{}, err
 		}
 	}
-	f, err := readFrame(r, &in.host.pool, maxFrame)
+	f, err := readFrame(r, in.endpoint.pool, maxFrame)
 	if err == nil && late {
 		err = in.nc.SetReadDeadline(time.Time{})
 	}
@@ -56,7 +56,7 @@ func (in *inbound) readWhole(r *bufio.Reader, size int64, late bool) (frame, err
 
 // reserve waits until the connection and the node have memory for a request. The result has only a
 // cost and a reservation.
-func (in *inbound) reserve(ctx context.Context, cost int64) (held frame, err error) {
+func (in *accepted) reserve(ctx context.Context, cost int64) (held frame, err error) {
 	if err := in.memory.Acquire(ctx, cost); err != nil {
 		return frame{}, err
 	}
@@ -64,12 +64,12 @@ func (in *inbound) reserve(ctx context.Context, cost int64) (held frame, err err
 		in.own.Add(cost)
 		return frame{cost: cost}, nil
 	}
-	reservation, err := in.host.frames.of(cost).acquire(ctx, cost, in.nc)
+	reservation, err := in.frames.of(cost).acquire(ctx, cost, in.nc)
 	return frame{cost: cost, reservation: reservation}, err
 }
 
 // release undoes reserve.
-func (in *inbound) release(f frame) {
+func (in *accepted) release(f frame) {
 	in.memory.Release(f.cost)
 	if f.reservation != nil {
 		f.reservation.release()

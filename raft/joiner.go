@@ -125,7 +125,7 @@ func (g *Group) admit(incarnation uint64, a admission) error {
 		return fmt.Errorf("the admission is for incarnation %016x of the replica, but this is %016x", incarnation, j.incarnation)
 	}
 	if g.id == MetadataGroup {
-		if err := g.host.roster.admit(a.term, uint64(a.index)); err != nil {
+		if err := g.host.directory.admit(a.term, uint64(a.index)); err != nil {
 			return err
 		}
 	}
@@ -140,7 +140,7 @@ func (g *Group) admit(incarnation uint64, a admission) error {
 type votingGuard struct {
 	hraft.StableStore
 	joiner *joiner
-	stamps *stampStore // learns of votes
+	stamps *keeper // learns of votes
 }
 
 // Set implements hraft.StableStore.

@@ -75,7 +75,7 @@ func (m *Metadata) start(members []NodeID) error {
 	} else if err != nil {
 		return fmt.Errorf("open the metadata: %w", err)
 	}
-	if err := h.roster.advance(state); err != nil {
+	if err := h.directory.advance(state); err != nil {
 		return err
 	}
 	m.trimmer.bytes.Store(dataBytes(m.store.entries))
@@ -94,7 +94,7 @@ func (m *Metadata) openStore(members []NodeID) error {
 		return err
 	case len(stored.entries) > 0 || stored.snapshot != nil || m.Joining():
 		return m.store.open(stored)
-	case m.host.used || m.host.roster.current.Load().state == directoryMember:
+	case m.host.used || m.host.directory.currentRoster().state == directoryMember:
 		if stored.empty {
 			return describeFile(m.store.file.Path, boltfile.ErrEmpty)
 		}

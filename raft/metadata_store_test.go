@@ -202,7 +202,7 @@ func TestMetadataFileSurvivesADowngrade(t *testing.T) {
 
 func TestChecksumsHaveTheirFormat(t *testing.T) {
 	got := fmt.Sprintf("%x %x %x", entrySum(testEntry(3)), sealValue(lastVoteCand, []byte("2")),
-		keySum(treeKey(directoryBucket, []byte(rosterKey)), []byte("value")))
+		keySum(treeKey(directoryBucket, []byte("roster")), []byte("value")))
 	if want := "9d0937fb 32adba24a3 191c550cd5"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -216,7 +216,8 @@ func filledTerms(t *testing.T) (*stableDB, string) {
 	for i := range ids {
 		ids[i].Partition = int32(i)
 	}
-	noError(t, d.rejoin(ids), d.writeDirectory(directoryValues{rosterKey: []byte("roster")}), d.remove(ids[7]))
+	values := directoryValues{"roster": []byte("roster")}
+	noError(t, d.rejoin(ids), directoryBucketOf{d}.writeDirectory(values), d.remove(ids[7]))
 	return d, path
 }
 

@@ -132,7 +132,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 func (h *Host) afterAppend(notify func(bytes int64)) func(bytes int64) {
 	observe := h.quiet.observer()
 	return func(bytes int64) {
-		h.stamps.noteWrite()
+		h.directory.noteWrite()
 		observe(bytes) // also without records: the workers of a queue wait for such entries
 		if bytes == 0 {
 			return
@@ -181,7 +181,7 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 		g.trans.cancel()
 		return fmt.Errorf("start raft group %s: %w", g.id, err)
 	}
-	votes := votingGuard{ballotStore{terms, &g.ballot}, &g.joiner, &h.stamps}
+	votes := votingGuard{ballotStore{terms, &g.ballot}, &g.joiner, h.directory}
 	r, err := hraft.NewRaft(conf, g.fsm, logs, votes, snaps, g.trans)
 	if err != nil {
 		g.trans.cancel()

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"balsa/internal/bytepool"
 	"balsa/log"
 )
 
@@ -16,7 +17,7 @@ import (
 // run, and then writes the frames of all of them. If there are none, nothing is delayed.
 type outbox struct {
 	nc   net.Conn
-	pool *buffers
+	pool *bytepool.Pool
 
 	writing sync.Mutex // held during writes to nc
 

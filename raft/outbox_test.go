@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"testing"
 
+	"balsa/internal/bytepool"
 	"balsa/log"
 )
 
@@ -32,7 +33,7 @@ func newWrites(t *testing.T) *writes {
 }
 
 // frameOf returns a frame with a body of n bytes, in memory from the pool.
-func frameOf(pool *buffers, id uint64, n int) []byte {
+func frameOf(pool *bytepool.Pool, id uint64, n int) []byte {
 	b := pool.Get(frameHeaderLen + n)
 	clear(b)
 	putFrameHeader(b, frameAppend, id, n)
@@ -40,7 +41,7 @@ func frameOf(pool *buffers, id uint64, n int) []byte {
 }
 
 func TestSmallFramesLeaveTogether(t *testing.T) {
-	nc, pool := newWrites(t), &buffers{}
+	nc, pool := newWrites(t), &bytepool.Pool{}
 	o := outbox{nc: nc, pool: pool}
 	o.writing.Lock() // another write is under way
 	first := make(chan error)
@@ -75,7 +76,7 @@ func TestSmallFramesLeaveTogether(t *testing.T) {
 }
 
 func TestLargeFramesLeaveAlone(t *testing.T) {
-	nc, pool := newWrites(t), &buffers{}
+	nc, pool := newWrites(t), &bytepool.Pool{}
 	o := outbox{nc: nc, pool: pool}
 	if err := o.write(frameOf(pool, 1, smallFrame)); err != nil {
 		t.Fatal(err)
@@ -89,7 +90,7 @@ func TestLargeFramesLeaveAlone(t *testing.T) {
 }
 
 func TestOutboxOfBrokenConnection(t *testing.T) {
-	nc, pool := newWrites(t), &buffers{}
+	nc, pool := newWrites(t), &bytepool.Pool{}
 	o := outbox{nc: nc, pool: pool}
 	_ = nc.Close()
 	for _, size := range []int{10, smallFrame} {

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-
-	"balsa/internal/wire"
 )
 
 // ErrOutdated means that a replica's log may lack entries that it has acknowledged. It wraps ErrLostLog, so
@@ -37,9 +35,7 @@ func Rejoin(dir string, logs []GroupID) (err error) {
 	if err != nil {
 		return err
 	}
-	values := (&stamps{}).encoded()
-	values[rosterKey] = wire.Append(nil, &roster{id: directoryID(id), state: directoryJoining})
-	return stable.writeDirectory(values)
+	return resetDirectory(directoryBucketOf{stable}, directoryID(id))
 }
 
 // markJoiners makes replicas joiners from their next opening on. They keep their terms.

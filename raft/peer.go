@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,20 +37,17 @@ type peer struct {
 
 // session is the set of connections that a link has from one connect to the next loss.
 type session struct {
-	greeting
-	host   *Host
-	conns  [linkClasses]*conn
-	done   chan struct{} // closed when any connection broke
-	window congestionWindow
+	host        *Host
+	incarnation uint64 // of the peer
+	rosters     *exchange
+	conns       [linkClasses]*conn
+	done        chan struct{} // closed when any connection broke
+	window      congestionWindow
 	// distance is the round trip of heartbeats. They touch no disk, so the shortest is that of the network.
 	distance shortestTrip
 	// ahead bounds the appends that all groups together have sent ahead. Each counts as smallFrame at
 	// least. The limit is for each node, so that one that hangs costs the others nothing.
 	ahead *semaphore.Weighted
-
-	shared  atomic.Pointer[roster] // this node's roster at the last exchange
-	stamped atomic.Uint64          // the count of its stamp at that time
-	sharing chan struct{}          // holds a token during an exchange
 }
 
 // request sends a request over the connection of a class, after any change of this node's roster.
@@ -60,7 +56,7 @@ func (s *session) request(ctx context.Context, class int, typ frameType, body []
 	if err := s.host.Refusal(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
-	if err := s.shareRoster(ctx); err != nil {
+	if err := s.rosters.shareRoster(ctx); err != nil {
 		return nil, err
 	}
 	return s.conns[class].request(ctx, typ, body, records)
@@ -69,7 +65,7 @@ func (s *session) request(ctx context.Context, class int, typ frameType, body []
 // responses returns how many responses have come over the session.
 func (s *session) responses() (n uint64) {
 	for _, c := range s.conns {
-		n += c.responses.Load()
+		n += c.responseCount()
 	}
 	return n
 }
@@ -78,7 +74,7 @@ func (s *session) responses() (n uint64) {
 // Each process has another number.
 func (h *Host) Incarnation(node NodeID) uint64 {
 	if node == h.node {
-		return h.incarnation
+		return h.endpoint.incarnation
 	}
 	if p := h.peer(node); p != nil {
 		return p.incarnation.Load()
@@ -192,11 +188,10 @@ func (p *peer) await(ctx context.Context) (*session, error) {
 }
 
 func (p *peer) connect(ctx context.Context, failed int) (*session, error) {
-	s := &session{host: p.host, done: make(chan struct{}), sharing: make(chan struct{}, 1)}
+	s := &session{host: p.host, done: make(chan struct{}), rosters: p.host.directory.newExchange()}
 	s.ahead = semaphore.NewWeighted(memory.AppendsAhead.Bytes())
-	s.shared.Store(p.host.roster.current.Load()) // each greeting sends this one, or a later one
 	for class := range s.conns {
-		c, answer, err := p.dial(ctx, uint8(class), failed)
+		c, answer, err := p.dial(ctx, s.rosters, uint8(class), failed)
 		if err == nil && class > 0 && answer.incarnation != s.incarnation {
 			err = errors.New("peer restarted while connecting")
 			c.close()
@@ -207,49 +202,42 @@ func (p *peer) connect(ctx context.Context, failed int) (*session, error) {
 			}
 			return nil, err
 		}
-		s.conns[class], s.greeting = c, answer
+		s.conns[class], s.incarnation = c, answer.incarnation
 	}
 	return s, nil
 }
 
-func (p *peer) dial(ctx context.Context, class uint8, failed int) (*conn, greeting, error) {
+func (p *peer) dial(ctx context.Context, rosters *exchange, class uint8, failed int) (*conn, hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	nc, err := p.host.dial(ctx, p.node, failed)
 	if err != nil {
-		return nil, greeting{}, err
+		return nil, hello{}, err
 	}
 	netio.DiscardOnClose(nc) // a request that its caller has given up must not arrive when the network heals
-	c, answer, err := p.greet(nc, class)
+	c, answer, err := p.greet(nc, rosters, class)
 	if err != nil {
-		p.host.warnConn(time.Now(), "could not greet a peer", nc.RemoteAddr().String(), err, "peer", p.node)
-		return nil, greeting{}, errors.Join(err, nc.Close())
+		p.host.endpoint.warnConn(time.Now(), "could not greet a peer", nc.RemoteAddr().String(), err, "peer", p.node)
+		return nil, hello{}, errors.Join(err, nc.Close())
 	}
 	return c, answer, nil
 }
 
-func (p *peer) greet(nc net.Conn, class uint8) (*conn, greeting, error) {
+func (p *peer) greet(nc net.Conn, rosters *exchange, class uint8) (*conn, hello, error) {
 	if err := nc.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
-		return nil, greeting{}, err
+		return nil, hello{}, err
 	}
-	c := newConn(nc, &p.host.pool)
-	h := hello{from: p.host.node, to: p.node, class: class, incarnation: p.host.incarnation, cluster: p.host.cluster()}
-	h.mark = markCall
-	answer, err := c.greet(h)
+	c, answer, err := p.host.endpoint.greet(nc, int32(p.node), class)
 	if err != nil {
-		return nil, greeting{}, err
+		return nil, hello{}, err
 	}
-	if answer.from != p.node {
-		return nil, greeting{}, fmt.Errorf("node %d answers at the address of node %d", answer.from, p.node)
+	if err := p.checkNoCopy(answer.incarnation); err != nil {
+		return nil, hello{}, err
 	}
-	if err := cmp.Or(answer.checkMark(markAnswer), p.checkNoCopy(answer.incarnation)); err != nil {
-		return nil, greeting{}, err
+	if err := rosters.greetRoster(c, answer); err != nil {
+		return nil, hello{}, err
 	}
-	greeted, err := p.host.greetRoster(c, answer)
-	if err != nil {
-		return nil, greeting{}, err
-	}
-	return c, greeted, nc.SetDeadline(time.Time{})
+	return c, answer, nc.SetDeadline(time.Time{})
 }
 
 // request sends a request over the connection of a class. It fails at once if the link is down.

@@ -119,7 +119,7 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 	if err := j.load(stable); err != nil || !j.joining.Load() || j.incarnation == 0 {
 		t.Fatalf("joining %v, incarnation %d, %v", j.joining.Load(), j.incarnation, err)
 	}
-	guard := votingGuard{stable, j, &stampStore{}}
+	guard := votingGuard{stable, j, &keeper{}}
 	if err := guard.SetUint64(lastVoteTerm, 3); err == nil {
 		t.Error("recorded the term of a vote")
 	}

@@ -15,12 +15,12 @@ import (
 // (docs/internals/adr/0037-directories.md).
 
 var (
-	// ErrReplaced means that a node has joined the cluster with another data directory, or that an
+	// errReplaced means that a node has joined the cluster with another data directory, or that an
 	// operator has declared it lost.
-	ErrReplaced = errors.New("its data directory was replaced by another")
-	// ErrForgot means that a data directory lacks entries or votes that its node has stored before. It is an
+	errReplaced = errors.New("its data directory was replaced by another")
+	// errForgot means that a data directory lacks entries or votes that its node has stored before. It is an
 	// older copy, or it is empty and the node has started as a founder.
-	ErrForgot = errors.New("its data directory is older than the cluster remembers it")
+	errForgot = errors.New("its data directory is older than the cluster remembers it")
 
 	errForked          = errors.New("it belongs to a copy of this cluster, which has gone on separately")
 	errRefusedByOthers = errors.New("another node refuses its data directory")
@@ -28,7 +28,7 @@ var (
 
 // isRefusal reports whether an error says that a node must stay out of the cluster.
 func isRefusal(err error) bool {
-	return errors.Is(err, ErrReplaced) || errors.Is(err, ErrForgot) || errors.Is(err, errForked) ||
+	return errors.Is(err, errReplaced) || errors.Is(err, errForgot) || errors.Is(err, errForked) ||
 		errors.Is(err, errRefusedByOthers)
 }
 
@@ -47,8 +47,8 @@ type objection struct {
 // refusal is the result of the objections.
 type refusal struct {
 	err    error
-	forked bool // see Directory.Forked
-	by     NodeID
+	forked bool  // the directory may have entries that the cluster never had
+	by     int32 // the peer that objects, or -1
 }
 
 // judge returns the refusal that follows from an objection, or nil. own is this node's roster, and cluster
@@ -61,7 +61,7 @@ func (o objection) judge(own *roster, cluster string) *refusal {
 	case replaced && cluster == o.self.cluster:
 		return &refusal{err: own.withEntries(rosterEntries{o.self: o.entry}).check(o.self, own), forked: true}
 	case replaced, own.isCurrent(o.self, o.stamp): // a directory without a cluster is new, and not a replaced one
-		return &refusal{err: fmt.Errorf("node %d: %w", o.self.node, ErrForgot), forked: o.forked}
+		return &refusal{err: fmt.Errorf("node %d: %w", o.self.node, errForgot), forked: o.forked}
 	}
 	return nil
 }
@@ -69,34 +69,27 @@ func (o objection) judge(own *roster, cluster string) *refusal {
 // objections has the latest objection of each peer.
 type objections struct {
 	verdict atomic.Pointer[refusal] // nil: the directory is accepted
-	sick    atomic.Bool             // see Host.Withdraw
 
-	mu               sync.Mutex // guards the fields below, and changes of verdict and Host.withdrawn
-	by               map[NodeID]objection
-	replaced, forgot chan struct{} // see Host.Replaced and Host.Forgot
-}
-
-func (h *Host) openObjections() {
-	o := &h.objections
-	o.by, o.replaced, o.forgot = map[NodeID]objection{}, make(chan struct{}), make(chan struct{})
-	h.weighObjections()
+	mu               sync.Mutex // guards the fields below, and changes of verdict
+	by               map[int32]objection
+	replaced, forgot chan struct{} // see keeper.everRefused
 }
 
 // examine returns a peer's evidence against this node's directory, which is usually none. It returns an
 // error instead if the peer deserves no belief, because its own directory is refused or is a copy.
-func (h *Host) examine(peer clusterNode, theirs rosterFrame) (objection, error) {
-	own, self := h.roster.current.Load(), clusterNode{peer.cluster, h.node}
+func (k *keeper) examine(peer clusterNode, theirs rosterFrame) (objection, error) {
+	own, self := k.roster.current.Load(), clusterNode{peer.cluster, k.node}
 	merged := own.withEntries(theirs.joined)
 	if err := merged.check(peer, theirs.roster); err != nil {
 		return objection{}, err
 	}
-	s := &h.stamps
+	s := &k.stamps
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// Within a run the peer must judge by itself, because its messages can overtake each other.
 	was, is := s.known[peer], theirs.stamps.own
 	if merged.isCurrent(peer, was) && is.id != 0 && is.run != was.run && !is.covers(was) {
-		return objection{}, fmt.Errorf("node %d: %w", peer.node, ErrForgot)
+		return objection{}, fmt.Errorf("node %d: %w", peer.node, errForgot)
 	}
 	// A node that has joined a copy of the cluster has a new directory, so only its stamps of others give it away.
 	for n, one := range theirs.stamps.known {
@@ -118,11 +111,11 @@ func (h *Host) examine(peer clusterNode, theirs rosterFrame) (objection, error) 
 //
 // A peer that falls silent takes nothing back: this node and a lagging one could then elect a leader. Only
 // another process of that peer can, and only with data. So an empty disk does not. But see dropStrangers.
-func (h *Host) hear(from NodeID, said objection, member bool) {
-	o := &h.objections
+func (k *keeper) hear(from int32, said objection, member bool) {
+	o := &k.objections
 	o.mu.Lock()
 	before, objected := o.by[from]
-	objects := said.stamp.id != 0 || said.entry.replaces(h.roster.current.Load().joined[said.self])
+	objects := said.stamp.id != 0 || said.entry.replaces(k.roster.current.Load().joined[said.self])
 	switch {
 	case objects:
 		if objected && before.process == said.process && before.heard.IsZero() {
@@ -134,61 +127,49 @@ func (h *Host) hear(from NodeID, said objection, member bool) {
 	}
 	o.mu.Unlock()
 	if objects || objected {
-		h.weighObjections()
+		k.weighObjections()
 	}
 }
 
 // dropStrangers ends the objections of silent callers that this node has never reached at a known address. They
 // are copies with addresses of their own, or nodes that were added after a snapshot, and nobody would take their
 // objections back.
-func (h *Host) dropStrangers() {
-	o := &h.objections
+func (k *keeper) dropStrangers() {
+	o := &k.objections
 	o.mu.Lock()
 	before := len(o.by)
-	maps.DeleteFunc(o.by, func(_ NodeID, said objection) bool {
-		return !said.heard.IsZero() && time.Since(said.heard) > 2*refusalNews
+	maps.DeleteFunc(o.by, func(_ int32, said objection) bool {
+		return !said.heard.IsZero() && time.Since(said.heard) > k.strangerTimeout
 	})
 	dropped := len(o.by) < before
 	o.mu.Unlock()
 	if dropped {
-		h.weighObjections()
+		k.weighObjections()
 	}
 }
 
-// weighObjections computes Host.Refusal. A node that is refused withdraws its replicas, and drops its links.
-func (h *Host) weighObjections() {
-	if h.updateRefusal() {
-		h.mu.Lock()
-		peers := slices.Collect(maps.Values(h.peers))
-		h.mu.Unlock()
-		for _, p := range peers {
-			if s := p.current(); s != nil {
-				s.conns[classControl].close()
-			}
-		}
-	}
-}
+// weighObjections computes the refusal, and reports it.
+func (k *keeper) weighObjections() { k.judged(k.updateRefusal()) }
 
 // updateRefusal reports whether a refusal has begun.
-func (h *Host) updateRefusal() bool {
-	o := &h.objections
+func (k *keeper) updateRefusal() bool {
+	o := &k.objections
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var verdict *refusal
-	if err := h.roster.checkSelf(); err != nil { // it was overtaken while it joined
-		verdict = &refusal{err: err, forked: true, by: NoNode}
+	if err := k.roster.checkSelf(); err != nil { // it was overtaken while it joined
+		verdict = &refusal{err: err, forked: true, by: -1}
 	}
 	for _, from := range slices.Sorted(maps.Keys(o.by)) {
-		r := o.by[from].judge(h.roster.current.Load(), h.cluster())
+		r := o.by[from].judge(k.roster.current.Load(), k.cluster())
 		if r != nil && (verdict == nil || !verdict.forked) {
 			verdict, r.by = r, from
 		}
 	}
 	before := o.verdict.Swap(verdict)
-	h.withdrawn.Store(verdict != nil || o.sick.Load())
 	switch {
 	case verdict == nil:
-	case errors.Is(verdict.err, ErrReplaced):
+	case errors.Is(verdict.err, errReplaced):
 		closeOnce(o.replaced)
 	default:
 		closeOnce(o.forgot)
@@ -196,38 +177,22 @@ func (h *Host) updateRefusal() bool {
 	return before == nil && verdict != nil
 }
 
-// Refusal returns the reason why the cluster refuses this node's data directory at present, or nil. It wraps
-// ErrReplaced or ErrForgot. Meanwhile the node has no links, and its replicas neither lead nor vote. To give
-// the directory's state up, close the host and call Rejoin.
-func (h *Host) Refusal() error {
-	if r := h.objections.verdict.Load(); r != nil {
+// refused returns the reason why the cluster refuses this node's directory at present, or nil. It wraps
+// errReplaced or errForgot.
+func (k *keeper) refused() error {
+	if r := k.objections.verdict.Load(); r != nil {
 		return r.err
 	}
 	return nil
 }
 
-// refusalNews is how long a refused peer counts as such. One that still runs calls again sooner.
-const refusalNews = dialTimeout + 2*redialMax
+// verdict returns the details of the present refusal, or nil.
+func (k *keeper) verdict() *refusal { return k.objections.verdict.Load() }
 
-// RefusedPeers returns the nodes that run, but with a data directory that the cluster refuses.
-func (h *Host) RefusedPeers() (nodes []NodeID) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for node, p := range h.peers {
-		if p.refused.isSet() && !p.refused.longAgo(refusalNews) && !p.beats.alive() {
-			nodes = append(nodes, node)
-		}
-	}
-	slices.Sort(nodes)
-	return nodes
+// lost reports whether the refusal comes from a recovery.
+func (r *refusal) lost() bool { return errors.Is(r.err, givenUpError{}) }
+
+// everRefused returns the channels that are closed when the refusal first wraps errReplaced, and errForgot.
+func (k *keeper) everRefused() (replaced, forgot <-chan struct{}) {
+	return k.objections.replaced, k.objections.forgot
 }
-
-// Replaced returns a channel that is closed when Refusal first wraps ErrReplaced.
-//
-// Deprecated: use Refusal, which also shows when the refusal ends.
-func (h *Host) Replaced() <-chan struct{} { return h.objections.replaced }
-
-// Forgot returns a channel that is closed when Refusal first wraps ErrForgot.
-//
-// Deprecated: use Refusal, which also shows when the refusal ends.
-func (h *Host) Forgot() <-chan struct{} { return h.objections.forgot }

@@ -175,12 +175,13 @@ func TestLostNodesThatReturnStayOut(t *testing.T) {
 func TestObjectionOfAStrangerEndsWithIt(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
 		want := c.write("a", 3)
-		link := newConn(c.dialSilently(t), &buffers{})
-		if _, err := link.greet(hello{from: 4, to: 1, incarnation: 77, mark: markCall}); err != nil {
+		caller := testConn(c.dialSilently(t))
+		if _, err := caller.greet(hello{from: 4, to: 1, incarnation: 77, mark: markCall}); err != nil {
 			t.Fatal(err)
 		}
 		theirs := &roster{id: 5, state: directoryMember, joined: rosterEntries{{node: 1}: {term: 9, id: noDirectory}}}
-		_, _ = link.roundTrip(frameRoster, wire.Append(nil, &rosterFrame{roster: theirs})) // the answer is the refusal
+		// The answer is the refusal.
+		_, _ = caller.roundTrip(frameRoster, wire.Append(nil, &rosterFrame{roster: theirs}))
 		if d := c.nodes[0].host.Directory(); !d.Lost || d.Objector != 4 {
 			t.Fatalf("%+v", d)
 		}

@@ -304,11 +304,7 @@ func TestPeerListenerSurvivesAFailedAccept(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nc.Close()
-	c := newConn(nc, &buffers{})
-	if err := c.write(frameHello, 0, wire.Append(nil, &hello{from: 2, to: 1, incarnation: 1}), nil); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := readFrame(nc, c.pool, maxFrame); err != nil {
+	if _, err := testConn(nc).greet(hello{from: 2, to: 1, incarnation: anonymous}); err != nil {
 		t.Errorf("no answer to hello: %v", err)
 	}
 }

@@ -14,6 +14,14 @@ const (
 	malformedText = "malformed frame"
 )
 
+// withMalformedText makes sure that release 0.5 recognizes the text of a malformed frame.
+func withMalformedText(text string) string {
+	if strings.Contains(text, malformedText) {
+		return text
+	}
+	return malformedText + ": " + text
+}
+
 // reasonInText returns the error that a text without a code stands for, or nil.
 func reasonInText(text string) error {
 	switch {
@@ -23,10 +31,4 @@ func reasonInText(text string) error {
 		return errFrame
 	}
 	return nil
-}
-
-// same reports whether two stamps are equal, apart from their past. Release 0.5 passes stamps on without it.
-func (s stamp) same(other stamp) bool {
-	other.past = s.past
-	return s == other
 }

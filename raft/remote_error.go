@@ -64,7 +64,7 @@ func encodeError(err error) []byte {
 	case errors.Is(err, ErrClosed):
 		code = codeClosed
 	case errors.Is(err, errFrame):
-		code = codeMalformed
+		return append([]byte{codeMalformed}, withMalformedText(err.Error())...)
 	}
 	return append([]byte{code}, err.Error()...)
 }

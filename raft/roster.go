@@ -11,11 +11,14 @@ import (
 // directoryID is a random number that identifies a data directory.
 type directoryID uint64
 
+// noDirectory is the id in the roster for a node that is lost. Real ids are odd.
+const noDirectory directoryID = 2
+
 // directoryState says whether the replicas in a data directory may count in their groups.
 type directoryState uint8
 
 const (
-	// directoryUnopened: Host.OpenMetadata has not decided between the next two states yet.
+	// directoryUnopened: the node has not decided between the next two states yet.
 	directoryUnopened directoryState = iota
 	// directoryJoining: the metadata group has not admitted the directory. All its replicas are joiners.
 	directoryJoining
@@ -34,13 +37,14 @@ type roster struct {
 	joined rosterEntries // a founder has no entry until it is replaced
 }
 
+// rosterEntries has the latest directory of each node.
 type rosterEntries map[clusterNode]rosterEntry
 
 // clusterNode is a node of one cluster. A node without data accepts peers of any cluster, so its roster
 // can have entries that must not affect the cluster that it joins.
 type clusterNode struct {
 	cluster string
-	node    NodeID
+	node    int32
 }
 
 func (n clusterNode) compare(other clusterNode) int {
@@ -115,13 +119,13 @@ func (r *roster) withState(state directoryState) *roster {
 	return &roster{id: r.id, state: state, joined: r.joined}
 }
 
-// givenUpError is ErrReplaced for a node that has no other directory yet.
+// givenUpError is errReplaced for a node that has no other directory yet.
 type givenUpError struct{}
 
 func (givenUpError) Error() string {
 	return "`balsa cluster recover` has given its data directory up as lost"
 }
-func (givenUpError) Unwrap() error { return ErrReplaced }
+func (givenUpError) Unwrap() error { return errReplaced }
 
 // check returns an error if a node must be refused. theirs is that node's roster.
 func (r *roster) check(n clusterNode, theirs *roster) error {
@@ -131,7 +135,7 @@ func (r *roster) check(n clusterNode, theirs *roster) error {
 	case theirs.state == directoryMember && e.id == noDirectory:
 		return fmt.Errorf("node %d: %w", n.node, givenUpError{})
 	case theirs.state == directoryMember && theirs.id != e.id:
-		return fmt.Errorf("node %d: %w", n.node, ErrReplaced)
+		return fmt.Errorf("node %d: %w", n.node, errReplaced)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"balsa/internal/wire"
@@ -18,7 +19,7 @@ import (
 type rosterFrame struct {
 	*roster
 	stamps stamps
-	// refused says that another peer refuses the sender, see Host.Refusal.
+	// refused says that another peer refuses the sender, see keeper.refused.
 	refused bool
 }
 
@@ -42,7 +43,7 @@ func decodeRoster(body []byte) (rosterFrame, error) {
 	if len(body) > maxRosterFrame {
 		return r, fmt.Errorf("%w: roster of %d bytes", errFrame, len(body))
 	}
-	err := decodeBody(body, &r)
+	err := decodeMessage(body, &r)
 	return r, err
 }
 
@@ -54,174 +55,191 @@ type greeting struct {
 }
 
 // nodeOf returns the sender of a hello. A node that does not know its cluster yet assumes the sender's.
-func (h *Host) nodeOf(peer *hello) clusterNode {
-	return clusterNode{cmp.Or(h.cluster(), peer.cluster), peer.from}
+func (k *keeper) nodeOf(peer *hello) clusterNode {
+	return clusterNode{cmp.Or(k.cluster(), peer.cluster), peer.from}
 }
 
 // acceptDirectory returns an error if this node or the peer has a replaced directory.
-func (h *Host) acceptDirectory(peer hello, theirs *roster) (greeting, error) {
-	own, n := h.roster.current.Load(), h.nodeOf(&peer)
-	return greeting{hello: peer, directory: theirs.id, entry: own.joined[n]}, cmp.Or(h.Refusal(), own.check(n, theirs))
+func (k *keeper) acceptDirectory(peer hello, theirs *roster) (greeting, error) {
+	own, n := k.roster.current.Load(), k.nodeOf(&peer)
+	return greeting{hello: peer, directory: theirs.id, entry: own.joined[n]}, cmp.Or(k.refused(), own.check(n, theirs))
 }
 
 // checkDirectories returns an error if either end's directory has been refused since a greeting.
-func (h *Host) checkDirectories(g *greeting) error {
-	if g.incarnation == anonymous {
-		return nil // an operator's command, or a node that asks to join
+func (k *keeper) checkDirectories(g *greeting) error {
+	if e := k.roster.current.Load().joined[k.nodeOf(&g.hello)]; e != g.entry && e.id != g.directory {
+		return fmt.Errorf("node %d: %w", g.from, errReplaced)
 	}
-	if e := h.roster.current.Load().joined[h.nodeOf(&g.hello)]; e != g.entry && e.id != g.directory {
-		return fmt.Errorf("node %d: %w", g.from, ErrReplaced)
-	}
-	return h.Refusal()
+	return k.refused()
 }
 
 // receiveRoster merges the roster in a frame into this node's, and returns it. called says that the peer
 // has opened the connection.
-func (h *Host) receiveRoster(peer *hello, body []byte, called bool) (*roster, error) {
+func (k *keeper) receiveRoster(peer *hello, body []byte, called bool) (*roster, error) {
 	theirs, err := decodeRoster(body)
 	if err != nil {
 		return nil, err
 	}
-	return theirs.roster, h.mergeFrame(peer, theirs, called)
+	return theirs.roster, k.mergeFrame(peer, theirs, called)
 }
 
 // mergeFrame learns the roster and the stamps of a peer. It learns nothing, and returns the reason, if the
 // directory of either node is refused. So a node never stores facts from a history that is not its own.
-func (h *Host) mergeFrame(peer *hello, theirs rosterFrame, called bool) error {
-	n := h.nodeOf(peer)
-	said, err := h.examine(n, theirs)
+func (k *keeper) mergeFrame(peer *hello, theirs rosterFrame, called bool) error {
+	n := k.nodeOf(peer)
+	said, err := k.examine(n, theirs)
 	if err == nil {
 		if said.process = peer.incarnation; called {
 			said.heard = time.Now()
 		}
-		h.hear(n.node, said, theirs.stamps.own.id != 0)
+		k.hear(n.node, said, theirs.stamps.own.id != 0)
 		if theirs.refused {
 			err = fmt.Errorf("node %d: %w", n.node, errRefusedByOthers)
 		}
 	}
-	if p := h.peer(n.node); p != nil && err != nil {
-		p.refused.set()
+	if err != nil {
+		k.peerRefused(n.node)
 	}
-	if err = cmp.Or(h.Refusal(), err); err != nil {
+	if err = cmp.Or(k.refused(), err); err != nil {
 		return err
 	}
-	if err := h.mergeRoster(theirs.joined); err != nil {
+	if err := k.mergeRoster(theirs.joined); err != nil {
 		return err
 	}
-	h.mergeStamps(n, theirs.stamps)
+	k.mergeStamps(n, theirs.stamps)
 	return nil
 }
 
-func (h *Host) encodedRoster() []byte {
-	return wire.Append(nil, &rosterFrame{h.roster.current.Load(), h.stampsToSend(), h.Refusal() != nil})
+func (k *keeper) encodedRoster() []byte {
+	return wire.Append(nil, &rosterFrame{k.roster.current.Load(), k.stampsToSend(), k.refused() != nil})
 }
 
-// greetRoster is the caller's side of the first exchange on a connection.
-func (h *Host) greetRoster(c *conn, answer hello) (greeting, error) {
-	body, err := c.roundTrip(frameRoster, h.encodedRoster())
-	if err != nil {
-		return greeting{}, err
-	}
-	theirs, err := h.receiveRoster(&answer, body, false)
-	if err != nil {
-		return greeting{}, err
-	}
-	return h.acceptDirectory(answer, theirs)
+// exchange is the caller's side of the exchanges on one link. All methods but greetRoster are safe for
+// concurrent use.
+type exchange struct {
+	keeper   *keeper
+	control  *conn
+	greeting greeting
+
+	shared  atomic.Pointer[roster] // this node's roster at the last exchange
+	stamped atomic.Uint64          // the count of its stamp at that time
+	sharing chan struct{}          // holds a token during an exchange
 }
 
-// lacksRoster reports whether this node's roster has changed since the session's last exchange.
-func (s *session) lacksRoster() bool { return s.shared.Load() != s.host.roster.current.Load() }
+// newExchange returns the exchange of a link that has no connection yet.
+func (k *keeper) newExchange() *exchange {
+	x := &exchange{keeper: k, sharing: make(chan struct{}, 1)}
+	x.shared.Store(k.roster.current.Load()) // each greeting sends this one, or a later one
+	return x
+}
 
-// shareRoster returns when the peer has stored this node's roster. Concurrent calls share an exchange.
-func (s *session) shareRoster(ctx context.Context) error {
-	if !s.lacksRoster() {
-		return nil
+// greetRoster makes the first exchange on a connection. Later exchanges use the link's first connection.
+func (x *exchange) greetRoster(c *conn, answer hello) error {
+	k := x.keeper
+	body, err := c.roundTrip(frameRoster, k.encodedRoster())
+	if err != nil {
+		return err
 	}
-	select {
-	case s.sharing <- struct{}{}:
-		defer func() { <-s.sharing }()
-	case <-ctx.Done():
-		return ctx.Err()
+	theirs, err := k.receiveRoster(&answer, body, false)
+	if err != nil {
+		return err
 	}
-	if !s.lacksRoster() {
-		return nil
-	}
-	_, err := s.exchangeRosters(ctx)
+	x.control = cmp.Or(x.control, c)
+	x.greeting, err = k.acceptDirectory(answer, theirs)
 	return err
 }
 
-// isStale reports whether the session needs an exchange, and has none under way.
-func (s *session) isStale() bool {
-	return (s.lacksRoster() || s.stamped.Load() != s.host.ownStamp().count) && len(s.sharing) == 0
+// peerNode returns the node at the other end.
+func (x *exchange) peerNode() clusterNode { return x.keeper.nodeOf(&x.greeting.hello) }
+
+// lacksRoster reports whether this node's roster has changed since the link's last exchange.
+func (x *exchange) lacksRoster() bool { return x.shared.Load() != x.keeper.roster.current.Load() }
+
+// shareRoster returns when the peer has stored this node's roster. Concurrent calls share an exchange.
+func (x *exchange) shareRoster(ctx context.Context) error {
+	if !x.lacksRoster() {
+		return nil
+	}
+	select {
+	case x.sharing <- struct{}{}:
+		defer func() { <-x.sharing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if !x.lacksRoster() {
+		return nil
+	}
+	_, err := x.exchangeRosters(ctx)
+	return err
 }
 
-// refresh makes an exchange, unless one is under way. After a failure the session stays stale.
-func (s *session) refresh(ctx context.Context) {
+// isStale reports whether the link needs an exchange, and has none under way.
+func (x *exchange) isStale() bool {
+	return (x.lacksRoster() || x.stamped.Load() != x.keeper.ownStamp().count) && len(x.sharing) == 0
+}
+
+// refresh makes an exchange, unless one is under way. After a failure the link stays stale.
+func (x *exchange) refresh(ctx context.Context) {
 	select {
-	case s.sharing <- struct{}{}:
-		_, _ = s.exchangeRosters(ctx)
-		<-s.sharing
+	case x.sharing <- struct{}{}:
+		_, _ = x.exchangeRosters(ctx)
+		<-x.sharing
 	default:
 	}
 }
 
-// exchangeRosters returns the peer's roster. It ends the session if the directory of either node is refused.
-func (s *session) exchangeRosters(ctx context.Context) (theirs *roster, err error) {
-	h, control := s.host, s.conns[classControl]
-	own, stamped := h.roster.current.Load(), h.ownStamp().count
-	if err := h.checkDirectories(&s.greeting); err != nil {
+// exchangeRosters returns the peer's roster. It ends the link if the directory of either node is refused.
+func (x *exchange) exchangeRosters(ctx context.Context) (theirs *roster, err error) {
+	k, control := x.keeper, x.control
+	own, stamped := k.roster.current.Load(), k.ownStamp().count
+	if err := k.checkDirectories(&x.greeting); err != nil {
 		control.close()
-		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
-	body, err := control.request(ctx, frameRoster, h.encodedRoster(), nil)
+	body, err := control.request(ctx, frameRoster, k.encodedRoster(), nil)
 	if err != nil {
 		return nil, err
 	}
-	defer h.pool.Put(body)
-	if theirs, err = h.receiveRoster(&s.hello, body, false); isRefusal(err) {
+	defer control.free(body)
+	if theirs, err = k.receiveRoster(&x.greeting.hello, body, false); isRefusal(err) {
 		control.close()
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.shared.Store(own)
-	s.stamped.Store(stamped)
+	x.shared.Store(own)
+	x.stamped.Store(stamped)
 	return theirs, nil
 }
 
-// greetRoster is the listener's side of the first exchange on a connection. A refused caller gets
-// the roster too, because that tells it the reason.
-func (in *inbound) greetRoster() error {
-	h := in.host
-	f, err := readFrame(in.nc, &h.pool, maxRosterFrame)
+// greetCaller is the listener's side of the first exchange on a connection. A refused caller gets
+// the roster too, because that tells it the reason. checkSingle returns an error if the caller is a copy.
+func (k *keeper) greetCaller(in *accepted, checkSingle func(hello) error) (greeting, error) {
+	f, err := in.readGreeting(frameRoster, maxRosterFrame)
 	if err != nil {
-		return fmt.Errorf("read roster: %w", err)
-	}
-	if f.typ != frameRoster {
-		return fmt.Errorf("%w: want a roster, got type %#x", errFrame, f.typ)
+		return greeting{}, fmt.Errorf("read roster: %w", err)
 	}
 	theirs, err := decodeRoster(f.body)
 	if err != nil {
-		return err
+		return greeting{}, err
 	}
 	// A copy of the cluster has its own history, so its roster must not be merged.
-	if err = h.checkSingle(in.caller.hello); err == nil {
-		err = h.mergeFrame(&in.caller.hello, theirs, true)
+	if err = checkSingle(in.caller); err == nil {
+		err = k.mergeFrame(&in.caller, theirs, true)
 	}
-	var refusal error
-	in.caller, refusal = h.acceptDirectory(in.caller.hello, theirs.roster)
-	if err = cmp.Or(refusal, err); isRefusal(err) && !errors.Is(err, errForked) && h.Refusal() == nil {
-		in.respond(f, h.encodedRoster(), nil) // the caller will come to the same result
+	greeted, refusal := k.acceptDirectory(in.caller, theirs.roster)
+	if err = cmp.Or(refusal, err); isRefusal(err) && !errors.Is(err, errForked) && k.refused() == nil {
+		in.respond(f, k.encodedRoster(), nil) // the caller will come to the same result
 	} else {
-		in.respond(f, h.encodedRoster(), err)
+		in.respond(f, k.encodedRoster(), err)
 	}
-	return err
+	return greeted, err
 }
 
-// roster answers a later exchange. After a refusal the next greeting tells the peer the reason.
-func (in *inbound) roster(f frame) {
-	_, err := in.host.receiveRoster(&in.caller.hello, f.body, true)
-	if in.respond(f, in.host.encodedRoster(), err); isRefusal(err) {
-		_ = in.nc.Close() // serve then returns
+// answerRoster answers a later exchange. After a refusal the next greeting tells the peer the reason.
+func (k *keeper) answerRoster(in *accepted, f frame) {
+	_, err := k.receiveRoster(&in.caller, f.body, true)
+	if in.respond(f, k.encodedRoster(), err); isRefusal(err) {
+		in.close()
 	}
 }

@@ -7,51 +7,31 @@ import (
 	"balsa/internal/wire"
 )
 
-// The keys of directoryBucket.
+// The keys in a directoryStore.
 const (
 	rosterKey = "roster"
 	stampsKey = "stamps"
 	pastsKey  = "past runs"
 )
 
-// directoryValues are encoded values of directoryBucket, by key.
+// directoryValues are encoded values, by key.
 type directoryValues map[string][]byte
-
-// readDirectory decodes a key of directoryBucket. It leaves m unchanged if there is no such key.
-func (d *stableDB) readDirectory(key string, m wire.Message) error {
-	if value, ok := d.content.Load().get(directoryBucket, []byte(key)); ok {
-		return wire.Decode(value, m)
-	}
-	return nil
-}
-
-// writeDirectory stores keys of directoryBucket atomically and durably.
-func (d *stableDB) writeDirectory(values directoryValues) error {
-	return d.change(func(tx *stableTx) {
-		for key, value := range values {
-			tx.put(directoryBucket, []byte(key), value)
-		}
-	})
-}
 
 // rosterStore holds this node's roster. A change is durable before it is visible.
 type rosterStore struct {
 	self     func() clusterNode
-	stable   *stableDB
+	stable   directoryStore
 	current  atomic.Pointer[roster]
 	writing  chan struct{} // holds a token during a change
 	admitted chan struct{} // closed when the directory is a member
 	changed  func()        // called after each change
 }
 
-// openRosterStore reads the roster. A directory without one gets an id, which is stored with the
+// openRosterStore reads the roster. A directory without one gets the given id, which is stored with the
 // first change.
-func openRosterStore(self func() clusterNode, stable *stableDB, changed func()) (*rosterStore, error) {
-	id, err := newIncarnation()
-	if err != nil {
-		return nil, err
-	}
-	r := &roster{id: directoryID(id), state: directoryUnopened}
+func openRosterStore(self func() clusterNode, stable directoryStore, id directoryID, changed func(),
+) (*rosterStore, error) {
+	r := &roster{id: id, state: directoryUnopened}
 	if err := stable.readDirectory(rosterKey, r); err != nil {
 		return nil, fmt.Errorf("read the roster from the term store: %w", err)
 	}
@@ -62,7 +42,7 @@ func openRosterStore(self func() clusterNode, stable *stableDB, changed func()) 
 	return s, nil
 }
 
-// checkSelf returns ErrReplaced if this node's directory was replaced.
+// checkSelf returns errReplaced if this node's directory was replaced.
 func (s *rosterStore) checkSelf() error {
 	r := s.current.Load()
 	return r.check(s.self(), r)
@@ -110,13 +90,14 @@ func closeOnce(c chan struct{}) {
 }
 
 // advance raises the state of this node's directory.
-func (s *rosterStore) advance(state directoryState) error {
-	return s.change(func(r *roster) *roster { return r.withState(state) })
+func (k *keeper) advance(state directoryState) error {
+	return k.roster.change(func(r *roster) *roster { return r.withState(state) })
 }
 
 // admit makes this node's directory a member, because the metadata group has admitted it at index.
 // If the roster does not name the directory yet, it gets an entry for that admission.
-func (s *rosterStore) admit(term, index uint64) error {
+func (k *keeper) admit(term, index uint64) error {
+	s := k.roster
 	self := s.self()
 	err := s.change(func(r *roster) *roster {
 		e, admission := r.joined[self], rosterEntry{term: term, index: index}
@@ -132,19 +113,21 @@ func (s *rosterStore) admit(term, index uint64) error {
 }
 
 // mergeRoster adds entries to this node's roster, durably.
-func (h *Host) mergeRoster(entries rosterEntries) error {
-	before := h.roster.current.Load()
-	if err := h.roster.change(func(r *roster) *roster { return r.withEntries(entries) }); err != nil {
+func (k *keeper) mergeRoster(entries rosterEntries) error {
+	before := k.roster.current.Load()
+	if err := k.roster.change(func(r *roster) *roster { return r.withEntries(entries) }); err != nil {
 		return err
 	}
-	for n, e := range h.roster.current.Load().joined {
-		if p := h.peer(n.node); p != nil && e.id != before.joined[n].id {
-			p.duplicates.clear() // the new directory's process may have been taken for a copy
+	for n, e := range k.roster.current.Load().joined {
+		if e.id != before.joined[n].id {
+			k.peerReplaced(n.node)
 		}
 	}
 	return nil
 }
 
-// Admitted returns a channel that is closed when the data directory is a member of its cluster: it is
-// a founder, or the metadata group has admitted it. A joining node must found no group before that.
-func (h *Host) Admitted() <-chan struct{} { return h.roster.admitted }
+// admitted returns a channel that is closed when the directory is a member of its cluster.
+func (k *keeper) admitted() <-chan struct{} { return k.roster.admitted }
+
+// currentRoster returns this node's roster.
+func (k *keeper) currentRoster() *roster { return k.roster.current.Load() }

@@ -208,13 +208,13 @@ func TestEntriesWaitUntilTheRosterIsStored(t *testing.T) {
 		}
 		store.mu.Unlock()
 		news := rosterEntry{index: 5, id: 6}
-		if err := leader.host.mergeRoster(rosterEntries{{node: 7}: news}); err != nil {
+		if err := leader.host.directory.mergeRoster(rosterEntries{{node: 7}: news}); err != nil {
 			t.Fatal(err)
 		}
 		if err := proposeWithin(leader.group, time.Minute); err != nil {
 			t.Fatalf("the slow fsync has cost the leadership: %v", err)
 		}
-		if follower.host.roster.current.Load().joined[clusterNode{node: 7}] != news {
+		if follower.host.directory.currentRoster().joined[clusterNode{node: 7}] != news {
 			t.Error("the follower has acknowledged an entry before it stored the roster")
 		}
 	})
@@ -224,63 +224,25 @@ func TestEntriesWaitUntilTheRosterIsStored(t *testing.T) {
 func TestRosterOfACopyIsIgnored(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
 		time.Sleep(time.Second)
-		link := newConn(c.dialSilently(t), &buffers{})
-		if _, err := link.greet(hello{from: 2, to: 1, incarnation: 77, mark: markCall}); err != nil {
+		caller := testConn(c.dialSilently(t))
+		if _, err := caller.greet(hello{from: 2, to: 1, incarnation: 77, mark: markCall}); err != nil {
 			t.Fatal(err)
 		}
-		copied := c.nodes[1].host.roster.current.Load().withEntries(rosterEntries{{node: 1}: {index: 5, id: 6}})
-		if err := link.write(frameRoster, 0, wire.Append(nil, &rosterFrame{roster: copied}), nil); err != nil {
-			t.Fatal(err)
-		}
-		_, err := link.answer(frameRoster)
+		copied := *c.nodes[1].host.directory.currentRoster()
+		copied.joined = rosterEntries{{node: 1}: {index: 5, id: 6}}
+		_, err := caller.roundTrip(frameRoster, wire.Append(nil, &rosterFrame{roster: &copied}))
 		if err == nil || !strings.Contains(err.Error(), "another process") || isReplaced(c.nodes[0]) {
 			t.Errorf("answer: %v; node 1 counts as replaced: %t", err, isReplaced(c.nodes[0]))
 		}
 	})
 }
 
-func openTestRoster(t *testing.T) *rosterStore {
-	t.Helper()
-	stable, err := openStableDB(t.TempDir() + "/" + StableFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = stable.Close() })
-	s, err := openRosterStore(func() clusterNode { return clusterNode{node: 1} }, stable, func() {})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
-func TestAdmissionMakesAMissingEntry(t *testing.T) {
-	for index, want := range map[uint64]error{4: ErrReplaced, 5: ErrReplaced, 6: nil} {
-		h := &Host{roster: openTestRoster(t)}
-		if err := h.mergeRoster(rosterEntries{{node: 1}: {index: 5, id: 2}}); err != nil {
-			t.Fatal(err)
-		}
-		if err := h.roster.admit(0, index); !errors.Is(err, want) {
-			t.Errorf("admitted at %d, and another directory at 5: %v, want %v", index, err, want)
-		}
-		if err := h.roster.admit(0, 9); !errors.Is(err, want) {
-			t.Errorf("admitted again after %d: %v, want %v", index, err, want)
-		}
-	}
-}
-
-func TestRosterThatIsNotStoredIsNotUsed(t *testing.T) {
-	h := &Host{roster: openTestRoster(t)}
-	h.roster.stable.update = func(func(*bbolt.Tx) error) error { return vfs.ErrNoSpace }
-	err := h.mergeRoster(rosterEntries{{node: 2}: {index: 1, id: 1}})
-	if joined := h.roster.current.Load().joined; !errors.Is(err, vfs.ErrNoSpace) || len(joined) > 0 {
-		t.Errorf("got %v, %v", joined, err)
-	}
-}
-
 func TestEntriesOfAnotherClusterReplaceNobody(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
-		foreign := rosterEntries{{"other", 1}: {index: 5, id: 6}, {"other", 2}: {index: 7, id: 8}}
-		if err := c.nodes[2].host.mergeRoster(foreign); err != nil {
+		foreign := rosterEntries{
+			{cluster: "other", node: 1}: {index: 5, id: 6}, {cluster: "other", node: 2}: {index: 7, id: 8},
+		}
+		if err := c.nodes[2].host.directory.mergeRoster(foreign); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -288,19 +250,4 @@ func TestEntriesOfAnotherClusterReplaceNobody(t *testing.T) {
 		c.up(c.nodes...)
 		c.same(c.write("a", 3))
 	})
-}
-
-func TestRosterHasALimit(t *testing.T) {
-	const most = (maxRosterLen - 12) / (rosterEntryLen + 1) // 12 bytes precede the entries
-	h, entries := &Host{roster: openTestRoster(t)}, rosterEntries{}
-	for node := range NodeID(most) {
-		entries[clusterNode{node: node}] = rosterEntry{index: 1, id: 1}
-	}
-	theirs, err := decodeRoster(wire.Append(nil, &rosterFrame{roster: &roster{joined: entries}}))
-	if err = errors.Join(err, h.mergeRoster(theirs.joined)); err != nil {
-		t.Errorf("at the limit: %v", err)
-	}
-	if h.mergeRoster(rosterEntries{{node: most}: {index: 1, id: 1}}) == nil {
-		t.Error("an entry beyond the limit is accepted")
-	}
 }

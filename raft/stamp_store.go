@@ -17,7 +17,7 @@ import (
 // keeps the stamps of its peers only in memory.
 const stampInterval = time.Second
 
-// stampStore keeps the stamps in the term store. Only Host.keepStamps writes them, so no request waits for
+// stampStore keeps the stamps in the term store. Only keeper.keepStamps writes them, so no request waits for
 // the disk because of a stamp.
 type stampStore struct {
 	wrote  atomic.Bool   // a replica has stored an entry or a vote since the last stamp
@@ -30,21 +30,21 @@ type stampStore struct {
 }
 
 // openStamps reads the stamps, and begins a run if the node can have peers.
-func (h *Host) openStamps() error {
-	s := &h.stamps
+func (k *keeper) openStamps() error {
+	s := &k.stamps
 	s.urgent = make(chan struct{}, 1)
-	err := errors.Join(h.stable.readDirectory(stampsKey, &s.stamps), h.stable.readDirectory(pastsKey, pasts{&s.stamps}))
+	err := errors.Join(k.stable.readDirectory(stampsKey, &s.stamps), k.stable.readDirectory(pastsKey, pasts{&s.stamps}))
 	if err != nil {
 		return fmt.Errorf("read the stamps from the term store: %w", err)
 	}
 	if s.known == nil {
 		s.known = map[clusterNode]stamp{}
 	}
-	if h.listener == nil {
+	if !k.hasPeers {
 		return nil
 	}
-	s.own = s.own.restarted(h.roster.current.Load().id, h.incarnation)
-	return h.stable.writeDirectory(s.encoded())
+	s.own = s.own.restarted(k.roster.current.Load().id, k.incarnation)
+	return k.stable.writeDirectory(s.encoded())
 }
 
 // encoded returns the stamps as the term store has them.
@@ -53,34 +53,34 @@ func (s *stamps) encoded() directoryValues {
 }
 
 // noteWrite is called after a replica has stored an entry or a vote.
-func (s *stampStore) noteWrite() {
-	if !s.wrote.Load() { // cheaper than a store on each append
+func (k *keeper) noteWrite() {
+	if s := &k.stamps; !s.wrote.Load() { // cheaper than a store on each append
 		s.wrote.Store(true)
 	}
 }
 
 // keepStamps saves the stamps, and lets objections expire, until ctx ends.
-func (h *Host) keepStamps(ctx context.Context) {
+func (k *keeper) keepStamps(ctx context.Context) {
 	ticker := time.NewTicker(stampInterval)
 	defer ticker.Stop()
 	for ctx.Err() == nil {
 		select {
 		case <-ticker.C:
-		case <-h.stamps.urgent:
+		case <-k.stamps.urgent:
 		case <-ctx.Done():
 		}
-		h.dropStrangers()
-		h.saveStamps()
+		k.dropStrangers()
+		k.saveStamps()
 	}
 }
 
 // saveStamps raises the own stamp if that is due, and stores all changes. The stamp rises only after a
 // peer has accepted the last one, so a node that is alone cannot count past the evidence against it.
-func (h *Host) saveStamps() {
-	s := &h.stamps
+func (k *keeper) saveStamps() {
+	s := &k.stamps
 	s.mu.Lock()
 	next := stamps{s.own, s.known}
-	raises := s.accepted && h.Refusal() == nil && (s.wrote.Swap(false) || !s.own.confirmed())
+	raises := s.accepted && k.refused() == nil && (s.wrote.Swap(false) || !s.own.confirmed())
 	if raises {
 		next.own.count++
 	}
@@ -92,50 +92,51 @@ func (h *Host) saveStamps() {
 	s.unsaved = false
 	s.mu.Unlock()
 
-	err := h.stable.writeDirectory(encoded)
+	err := k.stable.writeDirectory(encoded)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case err != nil: // the next call tries again, and other writes report the disk's fault
 		s.unsaved = true
-		s.noteWrite()
+		k.noteWrite()
 	case raises:
 		s.own, s.accepted = next.own, false
 	}
 }
 
 // ownStamp returns the stamp for the peers. A directory has none before it is a member of a known cluster.
-func (h *Host) ownStamp() stamp {
-	if h.roster.current.Load().state != directoryMember || h.lacksCluster() {
+func (k *keeper) ownStamp() stamp {
+	if k.roster.current.Load().state != directoryMember || k.lacksCluster() {
 		return stamp{}
 	}
-	h.stamps.mu.Lock()
-	defer h.stamps.mu.Unlock()
-	return h.stamps.own
+	k.stamps.mu.Lock()
+	defer k.stamps.mu.Unlock()
+	return k.stamps.own
 }
 
-func (h *Host) lacksCluster() bool { return h.learnsCluster && h.cluster() == "" }
+// lacksCluster reports whether the node has yet to learn the id of its cluster.
+func (k *keeper) lacksCluster() bool { return k.learnsCluster && k.cluster() == "" }
 
 // stampsToSend returns a copy of the stamps.
-func (h *Host) stampsToSend() stamps {
-	own := h.ownStamp()
-	h.stamps.mu.Lock()
-	defer h.stamps.mu.Unlock()
-	return stamps{own, maps.Clone(h.stamps.known)}
+func (k *keeper) stampsToSend() stamps {
+	own := k.ownStamp()
+	k.stamps.mu.Lock()
+	defer k.stamps.mu.Unlock()
+	return stamps{own, maps.Clone(k.stamps.known)}
 }
 
-// mergeStamps learns the stamps of a peer that has passed Host.examine.
-func (h *Host) mergeStamps(peer clusterNode, theirs stamps) {
-	s, r := &h.stamps, h.roster.current.Load()
+// mergeStamps learns the stamps of a peer that has passed keeper.examine.
+func (k *keeper) mergeStamps(peer clusterNode, theirs stamps) {
+	s, r := &k.stamps, k.roster.current.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.learn(r, peer, theirs.own)
 	for n, one := range theirs.known {
-		if n.node != h.node {
+		if n.node != k.node {
 			s.learn(r, n, one)
 		}
 	}
-	if theirs.known[clusterNode{peer.cluster, h.node}].same(s.own) {
+	if theirs.known[clusterNode{peer.cluster, k.node}].same(s.own) {
 		s.accepted = true
 	}
 }

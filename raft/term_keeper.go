@@ -61,7 +61,7 @@ func (k termKeeper) begin(last log.Epoch) error {
 
 // SetUint64 implements hraft.StableStore. It does not write a term that is stored already. While
 // the group is closing, it may return nil for a term that it could not store. The replica sends no
-// answers any more then, see inbound.deliver.
+// answers any more then, see Group.deliver.
 func (k termKeeper) SetUint64(key []byte, value uint64) error {
 	if string(key) == string(currentTerm) {
 		if stored, err := k.term(); err == nil && stored == value {

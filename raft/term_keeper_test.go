@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
-	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,22 +55,17 @@ func TestClosingGroupDoesNotAnswer(t *testing.T) {
 		c, _ := newBubbleCluster(t, 1, everyAppend, quick)
 		defer c.stop()
 		g := c.leader().group
-		near, far := net.Pipe()
-		defer near.Close()
-		defer far.Close()
-		in := newInbound(g.host, far)
-		in.caller.from = 2
+		leader := c.connect(t)
 		for _, closing := range []bool{false, true} {
 			if closing {
 				g.trans.cancel()
 			}
 			beat := binary.BigEndian.AppendUint64(g.id.appendTo(nil), 1)
-			go in.heartbeats(frame{typ: frameHeartbeats, body: beat})
-			f, err := readFrame(near, &buffers{}, maxFrame)
+			answer, err := leader.roundTrip(frameHeartbeats, beat)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if answered := f.body[1] != 0; answered == closing {
+			if answered := answer[1] != 0; answered == closing {
 				t.Errorf("closing: %t, answered: %t", closing, answered)
 			}
 		}

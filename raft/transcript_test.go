@@ -17,6 +17,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/internal/bytepool"
 	"balsa/internal/testenv"
 	"balsa/internal/wire"
 	"balsa/log/batch"
@@ -228,7 +229,7 @@ func (s *transcript) connect(ctx context.Context, from, to NodeID) (net.Conn, er
 // relay copies frames until a connection ends. It holds those for which show returns a text.
 func (s *transcript) relay(r route, from, to net.Conn, show func(frame) string) {
 	defer to.Close()
-	for pool := new(buffers); ; {
+	for pool := new(bytepool.Pool); ; {
 		f, err := readFrame(from, pool, maxFrame)
 		if err != nil {
 			return

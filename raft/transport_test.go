@@ -128,11 +128,7 @@ func TestIdleGroupSleeps(t *testing.T) {
 		time.Sleep(time.Minute) // the elections of the start are over
 		leader := c.leader()
 		control := leader.host.peer(c.follower().id).current().conns[classControl]
-		requests := func() uint64 {
-			control.mu.Lock()
-			defer control.mu.Unlock()
-			return control.nextID
-		}
+		requests := control.responseCount
 		resting, epoch, before := leader.group.trans.idle.awake.Load(), leader.group.Leadership().Epoch, requests()
 		time.Sleep(time.Hour)
 		if now := leader.group.trans.idle.awake.Load(); resting == nil || now != resting {
@@ -183,17 +179,11 @@ func TestIdleGroupSendsNoAppends(t *testing.T) {
 	}
 	eventually(t, "followers have acknowledged everything", settled)
 	follower := c.follower()
-	link := leader.host.peer(follower.id).current()
+	data := leader.host.peer(follower.id).current().conns[appendClass(c.id, 0)]
 	time.Sleep(10 * quick.Commit) // the followers learn the last commit index
-	c1 := link.conns[appendClass(c.id, 0)]
-	c1.mu.Lock()
-	before := c1.nextID
-	c1.mu.Unlock()
+	before := data.responseCount()
 	time.Sleep(20 * quick.Commit) // the library sends ten or more empty appends
-	c1.mu.Lock()
-	after := c1.nextID
-	c1.mu.Unlock()
-	if after != before {
+	if after := data.responseCount(); after != before {
 		t.Errorf("%d requests for an idle group", after-before)
 	}
 }

@@ -105,7 +105,7 @@ var (
 	// elect a leader that lacks them.
 	ErrLostLog = errors.New("the log of a replica that took part before is missing")
 	// ErrUnreachable means that there is no connection to the node.
-	ErrUnreachable = errors.New("node unreachable")
+	ErrUnreachable = errUnreachable
 )
 
 // Entry is a committed entry.

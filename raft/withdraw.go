@@ -5,8 +5,15 @@ import "slices"
 // Withdraw takes this node out of all its groups because its disk is broken, or lets it return. Meanwhile
 // its replicas neither lead, vote nor acknowledge. Its peers treat it as dead, but Call still works.
 func (h *Host) Withdraw(withdrawn bool) {
-	h.objections.sick.Store(withdrawn)
-	h.weighObjections()
+	h.sick.Store(withdrawn)
+	h.updateWithdrawn()
+}
+
+// updateWithdrawn is called after each change of a reason to withdraw.
+func (h *Host) updateWithdrawn() {
+	h.withdrawing.Lock()
+	defer h.withdrawing.Unlock()
+	h.withdrawn.Store(h.Refusal() != nil || h.sick.Load())
 }
 
 // DeclineLeaderships does nothing.

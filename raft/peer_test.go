@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"balsa/internal/bytepool"
 	"balsa/internal/wire"
 )
 
@@ -42,7 +43,7 @@ func TestOtherClustersAreRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _, err = caller.greet(nc, classData)
+		_, _, err = caller.greet(nc, caller.host.directory.newExchange(), classData)
 		if refused := err != nil && strings.Contains(err.Error(), "has the data of cluster a"); refused != c.refused || err != nil && !refused {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -59,19 +60,20 @@ func TestOldNodesAreRefused(t *testing.T) {
 				t.Errorf("%s: %v", direction, err)
 			}
 		}
-		_, err := newConn(c.dialSilently(t), &buffers{}).greet(hello{from: 2, to: 1, incarnation: 77})
+		_, err := testConn(c.dialSilently(t)).greet(hello{from: 2, to: 1, incarnation: 77})
 		check("the old node calls", err)
 
 		near, far := net.Pipe()
 		defer near.Close()
 		go func() {
 			defer far.Close()
-			f, _ := readFrame(far, &buffers{}, maxHello)
+			f, _ := readFrame(far, &bytepool.Pool{}, maxFrame)
 			h, _ := decodeHello(f.body)
 			h.from, h.to = h.to, h.from
-			_, _ = far.Write(encodeFrame(frameHello|frameResponse, 0, wire.Append(nil, &h)))
+			_, _ = far.Write(frameBytes(frame{typ: frameHello | frameResponse, body: wire.Append(nil, &h)}))
 		}()
-		_, _, err = newPeer(c.nodes[0].host, 2).greet(near, classData)
+		h := c.nodes[0].host
+		_, _, err = newPeer(h, 2).greet(near, h.directory.newExchange(), classData)
 		check("the old node answers", err)
 	})
 }

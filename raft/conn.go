@@ -3,7 +3,6 @@ package raft
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -11,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"balsa/internal/wire"
+	"balsa/internal/bytepool"
 	"balsa/log"
 )
 
@@ -34,16 +33,17 @@ const (
 	copyBelow = 32 << 10
 	// copyEncrypted is the same limit for connections with TLS, which have no sendfile. A frame with
 	// more records than that is sent in parts.
-	copyEncrypted = 4*requestBytes - 64<<10
+	copyEncrypted = firstRead - 64<<10
 )
 
 // conn is one outgoing connection. Any number of goroutines send requests, and one reads the
 // responses.
 type conn struct {
-	nc     net.Conn
-	pool   *buffers
-	out    outbox
-	inline int64 // copyBelow or copyEncrypted
+	nc          net.Conn
+	pool        *bytepool.Pool
+	decodeError func(body []byte) error // see endpoint
+	out         outbox
+	inline      int64 // copyBelow or copyEncrypted
 
 	channels   sync.Pool     // empty channels for pending
 	responses  atomic.Uint64 // how many frames were read
@@ -57,12 +57,16 @@ type conn struct {
 	done    chan struct{} // closed when the connection broke
 }
 
-func newConn(nc net.Conn, pool *buffers) *conn {
+// newConn returns a connection that has sent nothing yet.
+func newConn(nc net.Conn, pool *bytepool.Pool, decodeError func(body []byte) error) *conn {
 	inline := int64(copyBelow)
 	if _, ok := nc.(syscall.Conn); !ok {
 		inline = copyEncrypted
 	}
-	return &conn{nc: nc, pool: pool, out: outbox{nc: nc, pool: pool}, inline: inline, pending: map[uint64]chan frame{}, done: make(chan struct{})}
+	return &conn{
+		nc: nc, pool: pool, decodeError: decodeError, out: outbox{nc: nc, pool: pool}, inline: inline,
+		pending: map[uint64]chan frame{}, done: make(chan struct{}),
+	}
 }
 
 // readResponses distributes responses until the connection breaks.
@@ -87,6 +91,13 @@ func (c *conn) readResponses() {
 	c.close()
 }
 
+// free returns the body of a response to the pool.
+func (c *conn) free(body []byte) { c.pool.Put(body) }
+
+// responseCount returns how many frames the connection has read.
+func (c *conn) responseCount() uint64 { return c.responses.Load() }
+
+// close closes the connection, and fails its requests. It may be called again.
 func (c *conn) close() {
 	c.mu.Lock()
 	waiting := c.pending
@@ -103,7 +114,7 @@ func (c *conn) close() {
 }
 
 // request sends a frame of body followed by records, and returns the body of the response. The
-// caller returns that to the pool. If the connection breaks, the error is ErrUnreachable.
+// caller returns that to the pool. If the connection breaks, the error is errUnreachable.
 func (c *conn) request(ctx context.Context, typ frameType, body []byte, records *log.Slice) ([]byte, error) {
 	ch, reused := c.channels.Get().(chan frame)
 	if !reused {
@@ -112,7 +123,7 @@ func (c *conn) request(ctx context.Context, typ frameType, body []byte, records 
 	c.mu.Lock()
 	if c.pending == nil {
 		c.mu.Unlock()
-		return nil, ErrUnreachable
+		return nil, errUnreachable
 	}
 	c.nextID++
 	id := c.nextID
@@ -126,15 +137,15 @@ func (c *conn) request(ctx context.Context, typ frameType, body []byte, records 
 	defer c.unanswered.Add(-size)
 	if err := c.write(typ, id, body, records); err != nil {
 		c.close()
-		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	select {
 	case f, answered := <-ch:
 		if !answered {
-			return nil, ErrUnreachable
+			return nil, errUnreachable
 		}
 		c.channels.Put(ch)
-		return responseBody(f, typ)
+		return c.responseBody(f, typ)
 	case <-ctx.Done():
 		c.mu.Lock()
 		delete(c.pending, id)
@@ -171,65 +182,34 @@ func (c *conn) write(typ frameType, id uint64, body []byte, records *log.Slice) 
 	return c.out.write(buf)
 }
 
-func responseBody(f frame, request frameType) ([]byte, error) {
+func (c *conn) responseBody(f frame, request frameType) ([]byte, error) {
 	switch {
 	case f.typ == request|frameResponse:
 		return f.body, nil
 	case f.typ == frameError && len(f.body) > 0:
-		return nil, decodeError(f.body)
+		return nil, c.decodeError(f.body)
 	}
 	return nil, fmt.Errorf("%w: response of type %#x", errFrame, f.typ)
 }
 
-// hello is the first frame in each direction of a connection.
-type hello struct {
-	from, to    NodeID // the sender, and the node that it expects at the other end
-	class       uint8
-	mark        uint8  // markCall or markAnswer; 0 in both directions if the caller is anonymous
-	incarnation uint64 // a random number for each start of the sender's process
-	cluster     string // the id of the sender's cluster; empty if unknown, or if the caller is anonymous
+// maxFirstAnswer bounds what a node that was only just dialled can make this one read: its hello,
+// its answer to a request to join, or the plan of a recovery, which can name all partitions.
+const maxFirstAnswer = 32 << 20
+
+// roundTrip sends a frame of the greeting, and reads its response.
+func (c *conn) roundTrip(typ frameType, body []byte) ([]byte, error) {
+	if err := c.write(typ, 0, body, nil); err != nil {
+		return nil, err
+	}
+	return c.answer(typ)
 }
 
-// The mark of a hello shows that its sender is recent enough to run beside this node. It shares a byte
-// with the class, because nothing can follow the cluster's id. A node that is too old echoes that byte,
-// so each direction has its own mark.
-const (
-	markCall   = 0x80
-	markAnswer = 0x60
-	markBits   = markCall | markAnswer
-)
-
-// checkMark returns an error if the sender of a hello is too old. Both nodes log it.
-func (h *hello) checkMark(want uint8) error {
-	if h.mark&want == want {
-		return nil
+// answer reads the next frame as the response to a request. It is for connections without
+// readResponses.
+func (c *conn) answer(request frameType) ([]byte, error) {
+	f, err := readFrame(c.nc, c.pool, maxFirstAnswer)
+	if err != nil {
+		return nil, err
 	}
-	return fmt.Errorf("node %d runs balsa 0.4 or earlier, and node %d runs beside only 0.5 or later: "+
-		"upgrade all nodes to 0.5 first, or stop all nodes and upgrade them together", h.from, h.to)
-}
-
-const helloMagic = 0x62616c31 // "bal1": the protocol and its version
-
-// Fields implements wire.Message.
-func (h *hello) Fields(f *wire.Fields) {
-	magic := uint32(helloMagic)
-	if wire.Fixed32(f, &magic); magic != helloMagic {
-		f.Fail(errors.New("not a balsa peer"))
-	}
-	wire.Fixed32(f, &h.from)
-	wire.Fixed32(f, &h.to)
-	class := h.class | h.mark
-	if wire.Byte(f, &class); f.Reading() {
-		h.class, h.mark = class&^markBits, class&markBits
-	}
-	wire.Fixed64(f, &h.incarnation)
-	cluster := []byte(h.cluster)
-	if f.Rest(&cluster); f.Reading() {
-		h.cluster = string(cluster)
-	}
-}
-
-func decodeHello(body []byte) (h hello, err error) {
-	err = decodeBody(body, &h)
-	return h, err
+	return c.responseBody(f, request)
 }

@@ -21,6 +21,7 @@ import (
 
 // BenchmarkShip sends records from a file to a peer that reads and drops them, with and without TLS.
 func BenchmarkShip(b *testing.B) {
+	const most = 1 << 20
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		b.Fatal(err)
@@ -39,11 +40,11 @@ func BenchmarkShip(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer file.Close()
-	if _, err := io.CopyN(file, rand.Reader, requestBytes); err != nil {
+	if _, err := io.CopyN(file, rand.Reader, most); err != nil {
 		b.Fatal(err)
 	}
 	for _, secure := range []bool{false, true} {
-		for _, size := range []int64{1 << 10, 16 << 10, 128 << 10, requestBytes} {
+		for _, size := range []int64{1 << 10, 16 << 10, 128 << 10, most} {
 			b.Run(fmt.Sprintf("tls=%t/%dKiB", secure, size>>10), func(b *testing.B) {
 				near, far := loopback(b)
 				if secure {
@@ -54,8 +55,8 @@ func BenchmarkShip(b *testing.B) {
 					defer close(done)
 					_, _ = io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{far}, make([]byte, 1<<20))
 				}()
-				c := newConn(near, &buffers{})
-				header := make([]byte, appendHeaderLen)
+				c := plainConn(near)
+				header := make([]byte, 65) // of an append
 				b.SetBytes(size)
 				b.ReportAllocs()
 				for b.Loop() {
