@@ -8,6 +8,8 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/internal/wire"
+	"balsa/raft/internal/directory"
+	"balsa/raft/internal/link"
 )
 
 var errDirectoryJoins = errors.New("the metadata group has not admitted its data directory yet")
@@ -38,7 +40,7 @@ func (g *Group) admitLearner(ctx context.Context, node NodeID, incarnation uint6
 		return err
 	}
 	request := &memberRequest{op: memberAdmit, group: g.id, incarnation: incarnation, index: uint64(index), term: term}
-	_, err = s.request(ctx, classData, frameCall, wire.Append([]byte{memberService}, request), nil)
+	_, err = s.request(ctx, link.ClassData, link.FrameCall, wire.Append([]byte{memberService}, request), nil)
 	return err
 }
 
@@ -46,11 +48,11 @@ func (g *Group) admitLearner(ctx context.Context, node NodeID, incarnation uint6
 // metadata group admits a new one.
 func (g *Group) admitDirectory(ctx context.Context, s *session) error {
 	term, index := g.Leadership().Epoch, g.CommitIndex() // read first: a later admission must get higher ones
-	theirs, err := s.rosters.exchangeRosters(ctx)
+	theirs, err := s.rosters.ExchangeRosters(ctx)
 	switch {
 	case err != nil:
 		return fmt.Errorf("exchange rosters: %w", err)
-	case theirs.state != directoryJoining:
+	case theirs.State != directory.Joining:
 		return nil
 	case g.id != MetadataGroup:
 		return errDirectoryJoins
@@ -59,8 +61,8 @@ func (g *Group) admitDirectory(ctx context.Context, s *session) error {
 	if _, _, err := g.proven(ctx); err != nil {
 		return err
 	}
-	entry := rosterEntry{term: uint64(term), index: uint64(index), id: theirs.id}
-	return g.host.directory.mergeRoster(rosterEntries{s.rosters.peerNode(): entry})
+	entry := directory.Entry{Term: uint64(term), Index: uint64(index), ID: theirs.ID}
+	return g.host.directory.Merge(directory.Entries{s.rosters.PeerNode(): entry})
 }
 
 // clusterCheck is how often awaitCluster looks for the cluster's id.
@@ -71,7 +73,7 @@ const clusterCheck = 5 * time.Millisecond
 func (h *Host) awaitCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	for h.directory.lacksCluster() {
+	for h.directory.LacksCluster() {
 		if !timers.Sleep(ctx, clusterCheck) {
 			return fmt.Errorf("node %d has not received the cluster's id yet", h.node)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 // restartWithLaggards restarts a group whose given voters lack the last entry, and starts its
@@ -20,7 +21,7 @@ func restartWithLaggards(t *testing.T, size int, laggards ...NodeID) *fleet {
 	leader.Campaign()
 	f.awaitLeaders(0, 1)
 	time.Sleep(time.Second)
-	f.loseRequests(func(r lostRequest) bool { return r.typ == frameAppend && slices.Contains(laggards, r.to) })
+	f.loseRequests(func(r lostRequest) bool { return r.Type == link.FrameAppend && slices.Contains(laggards, r.to) })
 	leader.Propose(batch.KindData, batch.Build([][]byte{[]byte("a")}, 1))
 	time.Sleep(time.Second)
 	f.stop()
@@ -55,7 +56,7 @@ func TestVotersWithTheSameLaterRankDoNotSplitTheVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 3, votesTake)
 		f.loseRequests(func(r lostRequest) bool {
-			if r.typ == frameCall && r.to == 1 {
+			if r.Type == link.FrameCall && r.to == 1 {
 				time.Sleep(time.Millisecond) // so both have asked each other before either has all answers
 			}
 			return false
@@ -138,7 +139,7 @@ func TestFailoverDoesNotWaitForAnOpeningNode(t *testing.T) {
 func TestVoterWaitsForALatePreVoteResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 3, time.Millisecond)
-		f.loseRequests(func(r lostRequest) bool { return r.typ == frameCall && r.to == 3 })
+		f.loseRequests(func(r lostRequest) bool { return r.Type == link.FrameCall && r.to == 3 })
 		f.start()
 		f.openQuietly(1)
 		blockCampaigns(f.nodes[3].group(0))

@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 // decodeBody reads a message from the beginning of a frame's body. Bytes after it are no error, so
@@ -21,12 +22,12 @@ func decodeBody(body []byte, m wire.Message) error {
 	return frameErr(d.Err)
 }
 
-// frameErr marks an error of decoding as an errFrame. An implausible term is well formed.
+// frameErr marks an error of decoding as an link.ErrMalformed. An implausible term is well formed.
 func frameErr(err error) error {
-	if err == nil || errors.Is(err, errFrame) || errors.Is(err, ErrTerm) {
+	if err == nil || errors.Is(err, link.ErrMalformed) || errors.Is(err, ErrTerm) {
 		return err
 	}
-	return fmt.Errorf("%w: %w", errFrame, err)
+	return fmt.Errorf("%w: %w", link.ErrMalformed, err)
 }
 
 func groupFields(f *wire.Fields, g *GroupID) {
@@ -116,7 +117,7 @@ func decodeAppend(from NodeID, body []byte) (appendHeader, *hraft.AppendEntriesR
 		most = min(most/batch.HeaderLen*batch.MaxGap, mostAppendEntries+batch.MaxGap)
 	}
 	if int64(h.count) > most {
-		d.Fail(fmt.Errorf("%w: %d entries in %d bytes", errFrame, h.count, len(d.B)))
+		d.Fail(fmt.Errorf("%w: %d entries in %d bytes", link.ErrMalformed, h.count, len(d.B)))
 	}
 	if d.Err != nil {
 		return h, nil, frameErr(d.Err)
@@ -147,12 +148,14 @@ func (h *appendHeader) checkTerms(logs []hraft.Log) error {
 	last := h.prevTerm
 	for i := range logs {
 		if l := &logs[i]; l.Term < last || l.Term > h.term {
-			return fmt.Errorf("%w: entry %d has term %d, after one of term %d from a leader of term %d", errFrame, l.Index, l.Term, last, h.term)
+			return fmt.Errorf("%w: entry %d has term %d, after one of term %d from a leader of term %d",
+				link.ErrMalformed, l.Index, l.Term, last, h.term)
 		}
 		last = logs[i].Term
 	}
 	if len(logs) > 0 && last != h.lastTerm {
-		return fmt.Errorf("%w: entry %d has term %d instead of %d: a later leader replaced it", errFrame, logs[len(logs)-1].Index, last, h.lastTerm)
+		return fmt.Errorf("%w: entry %d has term %d instead of %d: a later leader replaced it",
+			link.ErrMalformed, logs[len(logs)-1].Index, last, h.lastTerm)
 	}
 	return nil
 }
@@ -171,7 +174,7 @@ func decodeBatch(d *wire.Decoder, logs []hraft.Log, req *appendHeader) int {
 		return 0
 	}
 	if !b.CheckCRC() {
-		d.Fail(fmt.Errorf("%w: entry %d: checksum does not match", errFrame, l.Index))
+		d.Fail(fmt.Errorf("%w: entry %d: checksum does not match", link.ErrMalformed, l.Index))
 		return 0
 	}
 	if h.Kind == batch.KindGap {
@@ -193,7 +196,8 @@ func decodeBatch(d *wire.Decoder, logs []hraft.Log, req *appendHeader) int {
 func decodeGap(d *wire.Decoder, logs []hraft.Log, b batch.Batch, h *batch.Header) int {
 	n := int(h.Entries())
 	if n > len(logs) {
-		d.Fail(fmt.Errorf("%w: a gap covers %d entries from entry %d on, but the request has only %d more", errFrame, n, logs[0].Index, len(logs)))
+		d.Fail(fmt.Errorf("%w: a gap covers %d entries from entry %d on, but the request has only %d more",
+			link.ErrMalformed, n, logs[0].Index, len(logs)))
 		return 0
 	}
 	for i := range logs[:n] {

@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 func storedBatches() ([]byte, []batch.Batch) {
@@ -75,7 +76,7 @@ func TestDecodeAppendRefusesDamage(t *testing.T) {
 		"count of 2^32-1": append(wire.Append(nil, &appendHeader{count: 1<<32 - 1, batches: true}), records...),
 		"no header":       good[:appendHeaderLen-1],
 	} {
-		if _, _, err := decodeAppend(2, body); !errors.Is(err, errFrame) {
+		if _, _, err := decodeAppend(2, body); !errors.Is(err, link.ErrMalformed) {
 			t.Errorf("%s: err = %v, want a malformed frame", name, err)
 		}
 	}
@@ -138,19 +139,19 @@ func TestGroupIDRoundTrip(t *testing.T) {
 }
 
 func FuzzInboundBodies(f *testing.F) {
-	f.Add(uint8(frameAppend), wire.Append(nil, &appendHeader{count: 1, batches: true}))
-	f.Add(uint8(frameVote), wire.Append(nil, &vote{term: 3}))
+	f.Add(uint8(link.FrameAppend), wire.Append(nil, &appendHeader{count: 1, batches: true}))
+	f.Add(uint8(link.FrameVote), wire.Append(nil, &vote{term: 3}))
 	f.Fuzz(func(t *testing.T, typ uint8, body []byte) {
-		switch frameType(typ) {
-		case frameAppend:
+		switch link.Type(typ) {
+		case link.FrameAppend:
 			if _, req, err := decodeAppend(2, body); err == nil && len(req.Entries) > len(body) {
 				t.Errorf("%d entries from %d bytes", len(req.Entries), len(body))
 			}
-		case frameVote:
+		case link.FrameVote:
 			_ = decodeBody(body, &vote{})
-		case frameSnapshot:
+		case link.FrameSnapshot:
 			_ = decodeBody(body, &snapshotRequest{})
-		case frameCall:
+		case link.FrameCall:
 			_, _ = decodePosition(body)
 			_ = decodeBody(body, &memberRequest{})
 			_ = decodeBody(body, &report{})

@@ -8,6 +8,7 @@ import (
 	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/log"
+	"balsa/raft/internal/link"
 )
 
 // ConfirmLeadership returns nil if this replica leads in epoch, and no later epoch had a leader
@@ -73,7 +74,7 @@ func (t *groupTransport) acceptsBeat(ctx context.Context, node NodeID, term uint
 	}
 	var body wire.Encoder
 	beatFields(body.Fields(), &t.group, &term)
-	answer, err := p.request(ctx, classControl, frameHeartbeats, body.B)
+	answer, err := p.request(ctx, link.ClassControl, link.FrameHeartbeats, body.B)
 	if err != nil {
 		return false
 	}

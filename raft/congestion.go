@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"balsa/raft/internal/link"
 )
 
 const (
@@ -102,7 +104,7 @@ func (t *groupTransport) enterWindow(s *session, node NodeID, c *chunk) (waited 
 // windowTimeout returns how long an append to node may wait for the window. 0 means that the append
 // bypasses the window.
 func (t *groupTransport) windowTimeout(node NodeID, term uint64, bytes int64) time.Duration {
-	if bytes < smallFrame {
+	if bytes < link.SmallFrame {
 		return 0
 	}
 	t.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 // meanInFlight lets many partitions send large appends through a window. trip returns the time that
@@ -81,13 +82,13 @@ func TestFollowerThatCommitsNeedDoesNotWaitLong(t *testing.T) {
 		g.trans.mu.Lock()
 		g.trans.followers[3].catchUp.done = false
 		g.trans.mu.Unlock()
-		if got := g.trans.windowTimeout(3, g.raft.CurrentTerm(), smallFrame); got != catchUpWait {
+		if got := g.trans.windowTimeout(3, g.raft.CurrentTerm(), link.SmallFrame); got != catchUpWait {
 			t.Errorf("beside a healthy follower it waits for %v", got)
 		}
 		s.delay[2].Store(-1)
 		g.raft.Barrier(0)
 		time.Sleep(catchUpWait)
-		if got := g.trans.windowTimeout(3, g.raft.CurrentTerm(), smallFrame); got != liveWait {
+		if got := g.trans.windowTimeout(3, g.raft.CurrentTerm(), link.SmallFrame); got != liveWait {
 			t.Errorf("beside a silent follower it waits for %v", got)
 		}
 	})
@@ -99,7 +100,7 @@ func TestWindowIsUsedOnlyBesideQuietPartitions(t *testing.T) {
 		g := s.nodes[1].group(0)
 		check := func(what string, want time.Duration) {
 			t.Helper()
-			if got := g.trans.windowTimeout(2, g.raft.CurrentTerm(), smallFrame); got != want {
+			if got := g.trans.windowTimeout(2, g.raft.CurrentTerm(), link.SmallFrame); got != want {
 				t.Errorf("%s: a large append may wait for %v, want %v", what, got, want)
 			}
 		}

@@ -5,13 +5,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"balsa/raft/internal/link"
 )
 
 const (
 	// deferralPeriod is the longest delay of an append to a spare follower.
 	deferralPeriod = 50 * time.Millisecond
 	// busyAppends is the number of appends per second and core from which a node is busy. They take
-	// about a fifth of the core. Each smallFrame bytes count as one more append.
+	// about a fifth of the core. Each link.SmallFrame bytes count as one more append.
 	busyAppends = 500
 	// neededFor is how long a follower gets its appends at once after a commit had to wait for it.
 	neededFor = 2 * time.Second
@@ -50,7 +52,7 @@ func (d *deferral) observe(node NodeID, bytes int64, sent, answered time.Time) {
 	}
 	t := d.trips[node]
 	d.trips[node] = roundTrips{t.count + 1, t.total + answered.Sub(sent)}
-	d.appends += 1 + bytes/smallFrame
+	d.appends += 1 + bytes/link.SmallFrame
 }
 
 // beginPeriod decides by the last period whether the next is busy. The caller holds mu.

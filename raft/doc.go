@@ -22,6 +22,8 @@
 //   - Once a group has admitted a node's new data directory, the node's earlier directories count in
 //     none of that group's majorities, see Host.Replaced.
 //
+// The connections are in package internal/link, and the roster and the stamps in internal/directory.
+//
 // hashicorp/raft was written for small commands and few groups. This package implements its
 // interfaces on partition logs (entry_store.go, snapshot_store.go, stable_store.go, state.go,
 // transport.go). It replaces the library's heartbeats (heartbeats.go), election timers

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"balsa/raft/internal/link"
 )
 
 // A copy of a node's disk has that node's id, and the addresses of its cluster. Its votes and
@@ -65,16 +67,16 @@ func (p *peer) checkNoCopy(incarnation uint64) error {
 
 // checkSingle returns an error if the caller is not the process of its node that this host is
 // connected to.
-func (h *Host) checkSingle(caller hello) error {
-	p := h.peer(NodeID(caller.from))
-	if p == nil || caller.incarnation == p.incarnation.Load() {
+func (h *Host) checkSingle(caller link.Hello) error {
+	p := h.peer(NodeID(caller.From))
+	if p == nil || caller.Incarnation == p.incarnation.Load() {
 		return nil
 	}
-	if s := p.current(); s == nil || s.incarnation == caller.incarnation || !h.Alive(p.node) {
-		return p.checkNoCopy(caller.incarnation)
+	if s := p.current(); s == nil || s.incarnation == caller.Incarnation || !h.Alive(p.node) {
+		return p.checkNoCopy(caller.Incarnation)
 	}
-	if caller.cluster != "" { // a node without data may wait for the other to end
-		p.duplicates.note(caller.incarnation, time.Now())
+	if caller.Cluster != "" { // a node without data may wait for the other to end
+		p.duplicates.note(caller.Incarnation, time.Now())
 	}
 	return fmt.Errorf("node %d is connected to another process that is node %d: is this a copy of its data directory?",
 		h.node, p.node)

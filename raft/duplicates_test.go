@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/directory"
+	"balsa/raft/internal/link"
 )
 
 func TestACopyOfALivingNodeIsRefused(t *testing.T) {
@@ -19,9 +21,12 @@ func TestACopyOfALivingNodeIsRefused(t *testing.T) {
 		greet := func(incarnation uint64, cluster, refusal string) {
 			t.Helper()
 			caller := testConn(c.dialSilently(t))
-			_, err := caller.greet(hello{from: 2, to: 1, mark: markCall, incarnation: incarnation, cluster: cluster})
+			_, err := caller.Greet(link.Hello{
+				From: 2, To: 1, Mark: link.MarkCall, Incarnation: incarnation, Cluster: cluster,
+			})
 			if err == nil {
-				_, err = caller.roundTrip(frameRoster, wire.Append(nil, &rosterFrame{roster: &roster{id: 5}}))
+				theirs := &directory.RosterFrame{Roster: &directory.Roster{ID: 5}}
+				_, err = caller.RoundTrip(link.FrameRoster, wire.Append(nil, theirs))
 			}
 			if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
 				t.Errorf("process %d: %v, want %q", incarnation, err, refusal)

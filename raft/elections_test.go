@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"balsa/log"
+	"balsa/raft/internal/link"
 )
 
 // slowTerms is a transaction of a term store on which an election takes longer than campaignStep.
@@ -114,7 +115,7 @@ func TestBusyVoterGetsFewPreVotes(t *testing.T) {
 		f.voters = func(int) []NodeID { return f.ids() }
 		var preVotes atomic.Int32
 		f.loseRequests(func(r lostRequest) bool {
-			if r.typ == frameCall {
+			if r.Type == link.FrameCall {
 				preVotes.Add(1)
 			}
 			return false

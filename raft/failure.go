@@ -1,5 +1,7 @@
 package raft
 
+import "balsa/raft/internal/link"
+
 // appendFailed handles a failed append or fsync. If the log has failed for good, the replica must
 // neither vote nor lead, so it is taken out of service. After other errors, such as a full disk, it
 // goes on.
@@ -33,7 +35,7 @@ func (g *Group) callSuccessor() {
 		if n == g.host.node || !g.host.Accepts(n) || !g.CaughtUp(n) {
 			continue
 		}
-		if _, err := g.trans.elect(n, frameTimeoutNow, vote{}); err == nil {
+		if _, err := g.trans.elect(n, link.FrameTimeoutNow, vote{}); err == nil {
 			return
 		}
 	}

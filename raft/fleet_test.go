@@ -18,6 +18,7 @@ import (
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/vfs"
+	"balsa/raft/internal/link"
 )
 
 // fleet is many groups on several hosts in a synctest bubble. Groups are numbered from 0.
@@ -37,7 +38,7 @@ type fleet struct {
 
 // lostRequest is a request on its way to another node.
 type lostRequest struct {
-	frame
+	link.Frame
 	from, to NodeID
 	class    uint8
 }
@@ -159,12 +160,12 @@ func (f *fleet) dial(ctx context.Context, from, to NodeID) (net.Conn, error) {
 			if wait := time.Until(late.due); wait > 0 {
 				timers.Sleep(f.t.Context(), wait)
 			}
-			if r.frame = late.frame; r.typ == frameHello {
-				h, _ := decodeHello(r.body)
-				r.class = h.class
+			if r.Frame = late.Frame; r.Type == link.FrameHello {
+				h, _ := link.DecodeHello(r.Body)
+				r.class = h.Class
 			}
 			if lose := f.lose.Load(); lose == nil || !(*lose)(r) {
-				_, _ = far.Write(frameBytes(r.frame)) // after an error the other goroutine closes the relay
+				_, _ = far.Write(frameBytes(r.Frame)) // after an error the other goroutine closes the relay
 			}
 		}
 	}()
@@ -172,7 +173,7 @@ func (f *fleet) dial(ctx context.Context, from, to NodeID) (net.Conn, error) {
 }
 
 type lateFrame struct {
-	frame
+	link.Frame
 	due time.Time
 }
 
@@ -182,7 +183,7 @@ func readAhead(r io.Reader, delay time.Duration) <-chan lateFrame {
 	go func() {
 		defer close(frames)
 		for pool := new(bytepool.Pool); ; {
-			f, err := readFrame(r, pool, maxFrame)
+			f, err := link.ReadFrame(r, pool, link.MaxFrame)
 			if err != nil {
 				return
 			}
@@ -192,10 +193,10 @@ func readAhead(r io.Reader, delay time.Duration) <-chan lateFrame {
 	return frames
 }
 
-func frameBytes(f frame) []byte {
-	header := make([]byte, frameHeaderLen)
-	putFrameHeader(header, f.typ, f.id, len(f.body))
-	return append(header, f.body...)
+func frameBytes(f link.Frame) []byte {
+	header := make([]byte, link.FrameHeaderLen)
+	link.PutFrameHeader(header, f.Type, f.ID, len(f.Body))
+	return append(header, f.Body...)
 }
 
 // loseRequests makes the network lose the selected requests from now on.

@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/log"
+	"balsa/raft/internal/directory"
 )
 
 // This file has the unsafe operations with which an operator revives groups that have lost their majority
@@ -143,7 +144,7 @@ func (g *Group) admitItself() error {
 		return nil
 	}
 	if g.id == MetadataGroup {
-		if err := g.host.directory.advance(directoryMember); err != nil {
+		if err := g.host.directory.Advance(directory.Member); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/link"
 )
 
 // heartbeats sends the heartbeats of all groups that this node leads to one peer, many in one
@@ -134,12 +135,12 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 			return
 		case <-ticker.C:
 		}
-		if responses.arrived(s, timing) && !silent && !h.lastAnswer.longAgo(probeTimeout) {
+		if responses.arrived(s, timing) && !silent && !h.lastAnswer.longAgo(link.ProbeTimeout) {
 			h.noteSign()
 		}
 		if watch.observe(interval, timing) && !silent && h.lastSign.longAgo(timing.silence()) {
 			silent = true
-			s.conns[classControl].close()
+			s.conns[link.ClassControl].Close()
 			h.lastSign.clear()
 			h.peer.host.peerDied(h.peer.node, "it does not answer")
 		}
@@ -152,9 +153,9 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 			if h.lastAnswer.longAgo(beatParts * timing.frameEvery()) {
 				wg.Go(func() { h.probe(ctx, s) })
 			}
-			if s.rosters.isStale() {
+			if s.rosters.IsStale() {
 				// Heartbeats carry no entries, so they do not wait for the peer's fsync.
-				wg.Go(func() { s.rosters.refresh(ctx) })
+				wg.Go(func() { s.rosters.Refresh(ctx) })
 			}
 			pause = timing.frameEvery()
 		}
@@ -164,7 +165,7 @@ func (h *heartbeats) run(s *session, stop <-chan struct{}) {
 // probe sends a frame without heartbeats, which even a busy peer answers soon. The answer shows
 // that the connection works.
 func (h *heartbeats) probe(ctx context.Context, s *session) {
-	if answer, err := s.conns[classControl].request(ctx, frameHeartbeats, nil, nil); err == nil {
+	if answer, err := s.conns[link.ClassControl].Request(ctx, link.FrameHeartbeats, nil, nil); err == nil {
 		h.peer.host.pool.Put(answer)
 	}
 }
@@ -179,7 +180,7 @@ type responseWatch struct {
 // connection is silent: a firewall may drop the packets of only that one.
 func (w *responseWatch) arrived(s *session, t Timing) bool {
 	before := *w
-	w.all, w.control = s.responses(), s.conns[classControl].responseCount()
+	w.all, w.control = s.responses(), s.conns[link.ClassControl].ResponseCount()
 	if w.control != before.control {
 		w.controlAt = time.Now()
 	}
@@ -199,7 +200,7 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 		beatFields(body.Fields(), &b.group.group, &b.term)
 	}
 	sent := time.Now()
-	answer, err := s.conns[classControl].request(ctx, frameHeartbeats, body.B, nil)
+	answer, err := s.conns[link.ClassControl].Request(ctx, link.FrameHeartbeats, body.B, nil)
 	if h.peer.host.pool.Put(body.B); err != nil {
 		return
 	}
@@ -242,14 +243,14 @@ func (h *heartbeats) silenceOf(accepted time.Time) time.Duration {
 
 // heartbeats answers a frame of heartbeats. Groups answer at once unless they wait for the disk.
 // When beatGrace is over, the remaining ones count as not answering.
-func (in *inbound) heartbeats(f frame) {
-	n := len(f.body) / beatLen
+func (in *inbound) heartbeats(f link.Frame) {
+	n := len(f.Body) / beatLen
 	list := answerLists.get()
 	defer answerLists.put(list)
 	*list = append(*list, make([]beatAnswer, n)...)
 	answers := *list
 	now := time.Now()
-	d := wire.Decoder{B: f.body}
+	d := wire.Decoder{B: f.Body}
 	for i := range answers {
 		var id GroupID
 		var term uint64
@@ -286,7 +287,7 @@ func (in *inbound) heartbeats(f frame) {
 			(*appendResponse)(resp).Fields(body.Fields())
 		}
 	}
-	in.respond(f, body.B, nil)
+	in.Respond(f, body.B, nil)
 	in.host.pool.Put(body.B)
 }
 

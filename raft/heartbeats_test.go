@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 // pair returns two nodes. Node 1 leads two groups, so each of its frames has a heartbeat.
@@ -29,10 +30,11 @@ func TestPeerIsDeadOnlyIfItIsSilent(t *testing.T) {
 	}{
 		"it is silent": {func(lostRequest) bool { return true }, silence},
 		"it is late with heartbeats": {
-			func(r lostRequest) bool { return r.typ == frameHeartbeats && len(r.body) > 0 }, probeTimeout + silence,
+			func(r lostRequest) bool { return r.Type == link.FrameHeartbeats && len(r.Body) > 0 },
+			link.ProbeTimeout + silence,
 		},
 		"the connection for heartbeats is silent": {
-			func(r lostRequest) bool { return r.class == classControl }, 2 * silence,
+			func(r lostRequest) bool { return r.class == link.ClassControl }, 2 * silence,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,7 +61,7 @@ func TestPeerIsDeadOnlyIfItIsSilent(t *testing.T) {
 func TestLeaderStepsDownIfNewLinksAnswerNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := pair(t)
-		f.loseRequests(func(r lostRequest) bool { return r.from == 1 && r.typ != frameHello })
+		f.loseRequests(func(r lostRequest) bool { return r.from == 1 && r.Type != link.FrameHello })
 		time.Sleep(f.nodes[1].timing.Lease + 2*seekInterval)
 		if l := f.nodes[1].group(0).Leadership(); l.Ready {
 			t.Errorf("it still has %+v", l)
@@ -72,14 +74,14 @@ func TestOldAnswerDoesNotReviveAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := pair(t).nodes[1]
 		p := newPeer(n.Host, 2) // its loops do not run, as in a pause
-		c, _, err := p.dial(t.Context(), n.directory.newExchange(), classControl, 0)
+		c, _, err := p.dial(t.Context(), n.directory.NewExchange(), link.ClassControl, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.close()
-		h, s := &p.beats, &session{conns: [linkClasses]*conn{classControl: c}}
+		defer c.Close()
+		h, s := &p.beats, &session{conns: [link.Classes]*link.Conn{link.ClassControl: c}}
 		h.noteSign()
-		time.AfterFunc(n.timing.silence()+time.Second, c.readResponses)
+		time.AfterFunc(n.timing.silence()+time.Second, c.ReadResponses)
 
 		h.exchange(t.Context(), s, nil)
 		if answered := h.lastAnswer.isSet(); !answered || h.alive() {
@@ -103,7 +105,7 @@ func TestSilentDataConnectionIsReplaced(t *testing.T) {
 		p := f.nodes[id].peer(3 - id)
 		silent := p.current()
 		f.loseRequests(func(r lostRequest) bool {
-			return r.from == id && r.class == classData && p.current() == silent
+			return r.from == id && r.class == link.ClassData && p.current() == silent
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

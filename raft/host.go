@@ -19,6 +19,8 @@ import (
 	"balsa/internal/invariant"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
+	"balsa/raft/internal/directory"
+	"balsa/raft/internal/link"
 )
 
 // HostConfig configures a Host.
@@ -62,8 +64,8 @@ type Host struct {
 	logger      *slog.Logger
 	timing      Timing
 	dial        func(ctx context.Context, node NodeID, failed int) (net.Conn, error)
-	endpoint    endpoint
-	directory   *keeper
+	endpoint    link.Endpoint
+	directory   *directory.Keeper
 	large       *largePositions
 	cluster     func() string
 	space       func() Space
@@ -141,20 +143,20 @@ func NewHost(c HostConfig) (*Host, error) {
 	h.running.Go(func() { h.seekLeaders(h.ctx) })
 	h.running.Go(func() { keepScrubbing(h.ctx, stable.scrub) })
 	if h.listener != nil {
-		h.running.Go(func() { h.endpoint.listen(h.ctx, h.listener, h.newInbound) })
-		h.running.Go(func() { h.directory.keepStamps(h.ctx) })
+		h.running.Go(func() { h.endpoint.Listen(h.ctx, h.listener, h.newInbound) })
+		h.running.Go(func() { h.directory.Run(h.ctx) })
 	}
 	return h, nil
 }
 
 func (h *Host) initEndpoint(c HostConfig) error {
 	incarnation, err := newIncarnation()
-	h.endpoint = endpoint{
-		node: int32(h.node), incarnation: incarnation, cluster: h.cluster, pool: &h.pool, logger: h.logger,
-		secure: c.Secure, encodeError: encodeError, decodeError: decodeError,
+	h.endpoint = link.Endpoint{
+		Node: int32(h.node), Incarnation: incarnation, Cluster: h.cluster, Pool: &h.pool, Logger: h.logger,
+		Secure: c.Secure, EncodeError: encodeError, DecodeError: decodeError,
 	}
 	if c.Identify != nil {
-		h.endpoint.identify = func(nc net.Conn, node int32) error { return c.Identify(nc, NodeID(node)) }
+		h.endpoint.Identify = func(nc net.Conn, node int32) error { return c.Identify(nc, NodeID(node)) }
 	}
 	return err
 }
@@ -180,7 +182,7 @@ func (h *Host) Call(ctx context.Context, to NodeID, service uint8, payload []byt
 	if to == h.node {
 		answer, err := h.answer(ctx, to, service, payload)
 		if _, lacks := errors.AsType[noServiceError](err); lacks {
-			err = fmt.Errorf("call this node: %w", err) // see encodeError
+			err = fmt.Errorf("call this node: %w", err) // see EncodeError
 		}
 		return answer, err
 	}
@@ -192,7 +194,7 @@ func (h *Host) Call(ctx context.Context, to NodeID, service uint8, payload []byt
 	defer h.pool.Put(body) // the link copies it before the request waits
 	body[0] = service
 	copy(body[1:], payload)
-	return p.request(ctx, classData+int(service)%(linkClasses-classData), frameCall, body)
+	return p.request(ctx, link.ClassData+int(service)%(link.Classes-link.ClassData), link.FrameCall, body)
 }
 
 func (h *Host) answer(ctx context.Context, from NodeID, service uint8, payload []byte) ([]byte, error) {

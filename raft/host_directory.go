@@ -7,15 +7,17 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log"
+	"balsa/raft/internal/directory"
+	"balsa/raft/internal/link"
 )
 
 var (
 	// ErrReplaced means that a node has joined the cluster with another data directory, or that an
 	// operator has declared it lost.
-	ErrReplaced = errReplaced
+	ErrReplaced = directory.ErrReplaced
 	// ErrForgot means that a data directory lacks entries or votes that its node has stored before. It is an
 	// older copy, or it is empty and the node has started as a founder.
-	ErrForgot = errForgot
+	ErrForgot = directory.ErrForgot
 )
 
 // refusalNews is how long a refused peer counts as such. One that still runs calls again sooner.
@@ -34,13 +36,13 @@ func (h *Host) openDirectory(c HostConfig) error {
 			}
 		}
 	}
-	h.directory, err = openKeeper(keeperConfig{
-		node: int32(h.node), incarnation: h.endpoint.incarnation, newID: directoryID(id),
-		stable: directoryBucketOf{h.stable}, hasPeers: c.Listener != nil, strangerTimeout: 2 * refusalNews,
-		cluster: h.cluster, learnsCluster: c.Cluster != nil, judged: h.followRefusal,
-		peerRefused: withPeer(func(p *peer) { p.refused.set() }),
+	h.directory, err = directory.Open(directory.Config{
+		Node: int32(h.node), Incarnation: h.endpoint.Incarnation, NewID: directory.ID(id),
+		Store: directoryBucketOf{h.stable}, HasPeers: c.Listener != nil, StrangerTimeout: 2 * refusalNews,
+		Cluster: h.cluster, LearnsCluster: c.Cluster != nil, Judged: h.followRefusal,
+		PeerRefused: withPeer(func(p *peer) { p.refused.set() }),
 		// The new directory's process may have been taken for a copy.
-		peerReplaced: withPeer(func(p *peer) { p.duplicates.clear() }),
+		PeerReplaced: withPeer(func(p *peer) { p.duplicates.clear() }),
 	})
 	if err == nil {
 		h.updateWithdrawn()
@@ -58,7 +60,7 @@ func (h *Host) followRefusal(began bool) {
 	h.mu.Unlock()
 	for _, p := range peers {
 		if s := p.current(); s != nil {
-			s.conns[classControl].close()
+			s.conns[link.ClassControl].Close()
 		}
 	}
 }
@@ -66,7 +68,7 @@ func (h *Host) followRefusal(began bool) {
 // Refusal returns the reason why the cluster refuses this node's data directory at present, or nil. It wraps
 // ErrReplaced or ErrForgot. Meanwhile the node has no links, and its replicas neither lead nor vote. To give
 // the directory's state up, close the host and call Rejoin.
-func (h *Host) Refusal() error { return h.directory.refused() }
+func (h *Host) Refusal() error { return h.directory.Refused() }
 
 // RefusedPeers returns the nodes that run, but with a data directory that the cluster refuses.
 func (h *Host) RefusedPeers() (nodes []NodeID) {
@@ -85,7 +87,7 @@ func (h *Host) RefusedPeers() (nodes []NodeID) {
 //
 // Deprecated: use Refusal, which also shows when the refusal ends.
 func (h *Host) Replaced() <-chan struct{} {
-	replaced, _ := h.directory.everRefused()
+	replaced, _ := h.directory.EverRefused()
 	return replaced
 }
 
@@ -93,13 +95,13 @@ func (h *Host) Replaced() <-chan struct{} {
 //
 // Deprecated: use Refusal, which also shows when the refusal ends.
 func (h *Host) Forgot() <-chan struct{} {
-	_, forgot := h.directory.everRefused()
+	_, forgot := h.directory.EverRefused()
 	return forgot
 }
 
 // Admitted returns a channel that is closed when the data directory is a member of its cluster: it is
 // a founder, or the metadata group has admitted it. A joining node must found no group before that.
-func (h *Host) Admitted() <-chan struct{} { return h.directory.admitted() }
+func (h *Host) Admitted() <-chan struct{} { return h.directory.Admitted() }
 
 // Directory describes a node's data directory.
 type Directory struct {
@@ -121,14 +123,14 @@ type Directory struct {
 
 // Directory returns that of this node.
 func (h *Host) Directory() Directory {
-	r := h.directory.currentRoster()
-	d := Directory{ID: uint64(r.id), Joining: r.state != directoryMember, Objector: NoNode}
-	if refusal := h.directory.verdict(); refusal != nil {
-		d.Refused, d.Forked, d.Objector = true, refusal.forked, NodeID(refusal.by)
-		d.Lost = refusal.lost()
+	r := h.directory.Roster()
+	d := Directory{ID: uint64(r.ID), Joining: r.State != directory.Member, Objector: NoNode}
+	if refusal := h.directory.Verdict(); refusal != nil {
+		d.Refused, d.Forked, d.Objector = true, refusal.Forked, NodeID(refusal.By)
+		d.Lost = refusal.Lost()
 	}
-	for _, e := range r.joined {
-		d.Listed, d.Term = d.Listed || e.id == r.id, max(d.Term, e.term)
+	for _, e := range r.Joined {
+		d.Listed, d.Term = d.Listed || e.ID == r.ID, max(d.Term, e.Term)
 	}
 	return d
 }
@@ -136,27 +138,27 @@ func (h *Host) Directory() Directory {
 // ShutOut refuses all directories of some nodes, except the one with the given ID, which may be 0.
 // The metadata group can admit new ones after the entry with term and index.
 func (h *Host) ShutOut(cluster string, except map[NodeID]uint64, term uint64, index log.Index) error {
-	entries := rosterEntries{}
+	entries := directory.Entries{}
 	for node, id := range except {
-		entry := rosterEntry{term: term, index: uint64(index), id: cmp.Or(directoryID(id), noDirectory)}
-		entries[clusterNode{cluster: cluster, node: int32(node)}] = entry
+		entry := directory.Entry{Term: term, Index: uint64(index), ID: cmp.Or(directory.ID(id), directory.LostID)}
+		entries[directory.Node{Cluster: cluster, Node: int32(node)}] = entry
 	}
-	return h.directory.mergeRoster(entries)
+	return h.directory.Merge(entries)
 }
 
-// directoryBucketOf is the directoryStore in a term store.
+// directoryBucketOf is the directory.Store in a term store.
 type directoryBucketOf struct{ *stableDB }
 
-// readDirectory implements directoryStore.
-func (d directoryBucketOf) readDirectory(key string, m wire.Message) error {
+// Read implements directory.Store.
+func (d directoryBucketOf) Read(key string, m wire.Message) error {
 	if value, ok := d.content.Load().get(directoryBucket, []byte(key)); ok {
 		return wire.Decode(value, m)
 	}
 	return nil
 }
 
-// writeDirectory implements directoryStore.
-func (d directoryBucketOf) writeDirectory(values directoryValues) error {
+// Write implements directory.Store.
+func (d directoryBucketOf) Write(values directory.Values) error {
 	return d.change(func(tx *stableTx) {
 		for key, value := range values {
 			tx.put(directoryBucket, []byte(key), value)

@@ -9,6 +9,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/log/vfs"
+	"balsa/raft/internal/link"
 )
 
 // idleGroup returns three nodes with a group that node 1 has led for a minute.
@@ -28,7 +29,7 @@ func TestIdleLeaderLearnsOfALaterTerm(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := idleGroup(t)
-		f.loseRequests(func(r lostRequest) bool { return r.typ == frameVote })
+		f.loseRequests(func(r lostRequest) bool { return r.Type == link.FrameVote })
 		f.nodes[3].group(0).Campaign()
 		time.Sleep(time.Second)
 		f.loseRequests(func(lostRequest) bool { return false })
@@ -114,7 +115,7 @@ func TestLagTimeOfAnIdleFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := idleGroup(t)
 		leader := f.nodes[1].group(0)
-		f.nodes[1].peer(2).current().conns[classControl].close()
+		f.nodes[1].peer(2).current().conns[link.ClassControl].Close()
 		time.Sleep(100 * time.Millisecond)
 		if lag := leader.LagTime(2); lag > 2*time.Second {
 			t.Errorf("the follower lags by %v after its link broke", lag)
@@ -133,7 +134,7 @@ func TestTransferToTheLoserOfAnElection(t *testing.T) {
 		f := newFleet(t, 3, time.Millisecond)
 		f.start()
 		f.openQuietly(1)
-		f.loseRequests(func(r lostRequest) bool { return r.typ == frameVote && r.from == 1 })
+		f.loseRequests(func(r lostRequest) bool { return r.Type == link.FrameVote && r.from == 1 })
 		f.nodes[1].group(0).Campaign()
 		f.nodes[2].group(0).Campaign()
 		f.awaitLeaders(0, 1)

@@ -11,14 +11,16 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/directory"
+	"balsa/raft/internal/link"
 )
 
 // inbound answers the requests of one accepted connection. It implements handler.
 type inbound struct {
-	*accepted
+	*link.Inbound
 	host     *Host
 	from     NodeID
-	greeting greeting // zero if the caller is anonymous
+	greeting directory.Greeting // zero if the caller is anonymous
 	parts    partCollector
 }
 
@@ -31,67 +33,67 @@ const (
 	beatGrace = 250 * time.Millisecond
 )
 
-func (h *Host) newInbound(in *accepted) handler {
-	return &inbound{accepted: in, host: h, from: NodeID(in.caller.from), parts: partCollector{limits: h.large}}
+func (h *Host) newInbound(in *link.Inbound) link.Handler {
+	return &inbound{Inbound: in, host: h, from: NodeID(in.Caller.From), parts: partCollector{limits: h.large}}
 }
 
-// open exchanges the rosters.
-func (in *inbound) open() (err error) {
-	if in.caller.incarnation == anonymous {
+// Open exchanges the rosters.
+func (in *inbound) Open() (err error) {
+	if in.Caller.Incarnation == link.Anonymous {
 		return nil // an operator's command, or a node that asks to join
 	}
-	in.greeting, err = in.host.directory.greetCaller(in.accepted, in.host.checkSingle)
+	in.greeting, err = in.host.directory.GreetCaller(in.Inbound, in.host.checkSingle)
 	return err
 }
 
-// check repeats the checks of open. The caller may have connected before this node had reached the original.
-func (in *inbound) check() error {
-	if in.caller.incarnation == anonymous {
+// Check repeats the checks of open. The caller may have connected before this node had reached the original.
+func (in *inbound) Check() error {
+	if in.Caller.Incarnation == link.Anonymous {
 		return nil
 	}
-	return cmp.Or(in.host.directory.checkDirectories(&in.greeting), in.host.checkSingle(in.caller))
+	return cmp.Or(in.host.directory.Check(&in.greeting), in.host.checkSingle(in.Caller))
 }
 
-// end drops the parts of a position that is incomplete.
-func (in *inbound) end() { in.parts.drop() }
+// End drops the parts of a position that is incomplete.
+func (in *inbound) End() { in.parts.drop() }
 
-// handle serves a request.
-func (in *inbound) handle(ctx context.Context, f frame) {
-	switch f.typ {
-	case frameHeartbeats:
+// Handle serves a request.
+func (in *inbound) Handle(ctx context.Context, f link.Frame) {
+	switch f.Type {
+	case link.FrameHeartbeats:
 		in.heartbeats(f)
-	case frameAppend:
+	case link.FrameAppend:
 		in.append(ctx, f)
-	case frameVote, frameTimeoutNow:
+	case link.FrameVote, link.FrameTimeoutNow:
 		in.election(ctx, f)
-	case framePart:
+	case link.FramePart:
 		in.part(ctx, f)
-	case frameSnapshot, frameLargeSnapshot:
+	case link.FrameSnapshot, link.FrameLargeSnapshot:
 		in.snapshot(ctx, f)
-	case frameRoster:
-		in.host.directory.answerRoster(in.accepted, f)
-	case frameCall:
+	case link.FrameRoster:
+		in.host.directory.AnswerRoster(in.Inbound, f)
+	case link.FrameCall:
 		in.call(ctx, f)
 	default:
-		in.respond(f, nil, fmt.Errorf("%w: type %#x", errFrame, f.typ))
+		in.Respond(f, nil, fmt.Errorf("%w: type %#x", link.ErrMalformed, f.Type))
 	}
 }
 
-func (in *inbound) call(ctx context.Context, f frame) {
-	if len(f.body) == 0 {
-		in.respond(f, nil, frameErr(wire.ErrTruncated))
+func (in *inbound) call(ctx context.Context, f link.Frame) {
+	if len(f.Body) == 0 {
+		in.Respond(f, nil, frameErr(wire.ErrTruncated))
 		return
 	}
-	service, payload := f.body[0], f.body[1:]
+	service, payload := f.Body[0], f.Body[1:]
 	answer, err := in.host.answer(ctx, in.from, service, payload)
-	in.respond(f, answer, err)
+	in.Respond(f, answer, err)
 }
 
-func (in *inbound) append(ctx context.Context, f frame) {
-	h, req, err := decodeAppend(in.from, f.body)
+func (in *inbound) append(ctx context.Context, f link.Frame) {
+	h, req, err := decodeAppend(in.from, f.Body)
 	if err != nil {
 		in.host.logger.Error("refused entries from a peer", "peer", in.from, "group", h.group, "err", err)
-		in.respond(f, nil, err)
+		in.Respond(f, nil, err)
 		return
 	}
 	group, err := in.host.awaitGroup(ctx, h.group, openGrace)
@@ -99,7 +101,7 @@ func (in *inbound) append(ctx context.Context, f frame) {
 		err = group.checkAppend(in.from, req)
 	}
 	if err != nil {
-		in.respond(f, nil, err)
+		in.Respond(f, nil, err)
 		return
 	}
 	var resp *hraft.AppendEntriesResponse
@@ -110,12 +112,12 @@ func (in *inbound) append(ctx context.Context, f frame) {
 	}
 	if err != nil {
 		if errors.Is(err, ErrClosed) {
-			f.body = nil // not for reuse: the library may still be writing these bytes to the log
+			f.Body = nil // not for reuse: the library may still be writing these bytes to the log
 		}
-		in.respond(f, nil, err)
+		in.Respond(f, nil, err)
 		return
 	}
-	in.respond(f, encodeAppendResponse(nil, resp), nil)
+	in.Respond(f, encodeAppendResponse(nil, resp), nil)
 }
 
 // accept passes a leader's append to the library, and returns the answer for that leader.
@@ -197,53 +199,53 @@ func isElection(request any) bool {
 	return false
 }
 
-func (in *inbound) election(ctx context.Context, f frame) {
+func (in *inbound) election(ctx context.Context, f link.Frame) {
 	var v vote
-	if err := decodeBody(f.body, &v); err != nil {
-		in.respond(f, nil, err)
+	if err := decodeBody(f.Body, &v); err != nil {
+		in.Respond(f, nil, err)
 		return
 	}
 	var cmd any
-	switch f.typ {
-	case frameVote:
+	switch f.Type {
+	case link.FrameVote:
 		cmd = &hraft.RequestVoteRequest{
 			RPCHeader: rpcHeader(in.from), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
 			LeadershipTransfer: v.transfer,
 		}
 	default:
 		if in.host.draining.Load() {
-			in.respond(f, nil, errors.New("this node is stopping and takes no leadership"))
+			in.Respond(f, nil, errors.New("this node is stopping and takes no leadership"))
 			return
 		}
 		if g := in.host.lookup(v.group); g != nil && !g.disk.canLead() {
-			in.respond(f, nil, errStalled)
+			in.Respond(f, nil, errStalled)
 			return
 		}
 		cmd = &hraft.TimeoutNowRequest{RPCHeader: rpcHeader(in.from)}
 	}
 	resp, err := in.deliver(ctx, v.group, hraft.RPC{Command: cmd})
 	if err != nil {
-		in.respond(f, nil, err)
+		in.Respond(f, nil, err)
 		return
 	}
 	var body []byte
 	if resp, ok := resp.(*hraft.RequestVoteResponse); ok {
 		body = wire.Append(nil, &vote{term: resp.Term, transfer: resp.Granted})
 	}
-	in.respond(f, body, nil)
+	in.Respond(f, body, nil)
 }
 
-func (in *inbound) snapshot(ctx context.Context, f frame) {
+func (in *inbound) snapshot(ctx context.Context, f link.Frame) {
 	var r snapshotRequest
-	err := decodeBody(f.body, &r)
-	if err == nil && f.typ == frameLargeSnapshot {
+	err := decodeBody(f.Body, &r)
+	if err == nil && f.Type == link.FrameLargeSnapshot {
 		err = in.parts.complete(&r)
 	}
 	if err == nil {
 		err = in.host.checkInstall(ctx, in.from, &r)
 	}
 	if err != nil {
-		in.respond(f, nil, err)
+		in.Respond(f, nil, err)
 		return
 	}
 	g, req := r.group, &r.install
@@ -257,16 +259,16 @@ func (in *inbound) snapshot(ctx context.Context, f frame) {
 	}
 	resp, err := in.deliver(ctx, g, rpc)
 	if err != nil {
-		f.body = nil // see append
-		in.respond(f, nil, err)
+		f.Body = nil // see append
+		in.Respond(f, nil, err)
 		return
 	}
 	switch a := resp.(type) {
 	case *hraft.InstallSnapshotResponse:
-		in.respond(f, encodeAppendResponse(nil, &hraft.AppendEntriesResponse{Term: a.Term, Success: a.Success}), nil)
+		in.Respond(f, encodeAppendResponse(nil, &hraft.AppendEntriesResponse{Term: a.Term, Success: a.Success}), nil)
 	case *hraft.AppendEntriesResponse:
-		in.respond(f, encodeAppendResponse(nil, a), nil)
+		in.Respond(f, encodeAppendResponse(nil, a), nil)
 	default:
-		in.respond(f, nil, fmt.Errorf("snapshot answered with %T", resp))
+		in.Respond(f, nil, fmt.Errorf("snapshot answered with %T", resp))
 	}
 }

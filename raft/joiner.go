@@ -13,6 +13,7 @@ import (
 
 	"balsa/internal/invariant"
 	"balsa/log"
+	"balsa/raft/internal/directory"
 )
 
 // joiningKey marks a joining replica in the store of terms and votes. Its value is the replica's
@@ -125,7 +126,7 @@ func (g *Group) admit(incarnation uint64, a admission) error {
 		return fmt.Errorf("the admission is for incarnation %016x of the replica, but this is %016x", incarnation, j.incarnation)
 	}
 	if g.id == MetadataGroup {
-		if err := g.host.directory.admit(a.term, uint64(a.index)); err != nil {
+		if err := g.host.directory.Admit(a.term, uint64(a.index)); err != nil {
 			return err
 		}
 	}
@@ -140,7 +141,7 @@ func (g *Group) admit(incarnation uint64, a admission) error {
 type votingGuard struct {
 	hraft.StableStore
 	joiner *joiner
-	stamps *keeper // learns of votes
+	stamps *directory.Keeper // learns of votes
 }
 
 // Set implements hraft.StableStore.
@@ -148,7 +149,7 @@ func (v votingGuard) Set(key, value []byte) error {
 	if string(key) == string(lastVoteCand) && v.joiner.joining.Load() {
 		return errJoining
 	}
-	defer v.stamps.noteWrite()
+	defer v.stamps.NoteWrite()
 	return v.StableStore.Set(key, value)
 }
 

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"balsa/raft/internal/link"
 )
 
 // bubbleWithJoiner returns a cluster of three founders, and a fourth node that is no member yet.
@@ -76,7 +78,7 @@ func TestLaggardDoesNotKnowItsPromotion(t *testing.T) {
 		admitFourth(c)
 		leader, laggard := c.nodes[0], c.nodes[3]
 		term := laggard.group.raft.CurrentTerm()
-		if _, err := leader.group.trans.elect(4, frameTimeoutNow, vote{}); err == nil {
+		if _, err := leader.group.trans.elect(4, link.FrameTimeoutNow, vote{}); err == nil {
 			t.Error("a learner takes a leadership")
 		}
 		laggard.group.Campaign()
@@ -112,7 +114,7 @@ func TestVoteForUnknownCandidate(t *testing.T) {
 				if test.ahead {
 					v.lastIndex++
 				}
-				answer, err := c.nodes[3].group.trans.elect(2, frameVote, v)
+				answer, err := c.nodes[3].group.trans.elect(2, link.FrameVote, v)
 				if err != nil || answer.transfer != test.granted {
 					t.Errorf("answer %+v, %v", answer, err)
 				}

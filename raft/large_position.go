@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/link"
 )
 
-// A position that does not fit into one frame travels in parts (framePart). The request that follows
-// them (frameLargeSnapshot) has its checksum in place of its bytes. A node sends one such position at
+// A position that does not fit into one frame travels in parts (link.FramePart). The request that follows
+// them (link.FrameLargeSnapshot) has its checksum in place of its bytes. A node sends one such position at
 // a time, and collects one for each connection.
 
 const (
@@ -35,7 +36,7 @@ type largePositions struct {
 }
 
 func newLargePositions() *largePositions {
-	return &largePositions{from: maxFrame / 2, partBytes: firstRead / 2, sending: make(chan struct{}, 1)}
+	return &largePositions{from: link.MaxFrame / 2, partBytes: link.FirstRead / 2, sending: make(chan struct{}, 1)}
 }
 
 // reserve counts collected bytes, or releases them if n is negative. It returns false if all
@@ -50,7 +51,7 @@ func (l *largePositions) reserve(n int64) bool {
 	return true
 }
 
-// positionPart is the body of framePart.
+// positionPart is the body of link.FramePart.
 type positionPart struct {
 	group GroupID
 	at    uint64 // the bytes before it
@@ -74,7 +75,7 @@ func positionSum(position []byte) []byte {
 func (t *groupTransport) sendSnapshot(p *peer, r snapshotRequest) ([]byte, error) {
 	class, large := bulkClass(t.group), t.host.large
 	if len(r.snapshot) <= large.from {
-		return p.request(t.ctx, class, frameSnapshot, wire.Append(nil, &r))
+		return p.request(t.ctx, class, link.FrameSnapshot, wire.Append(nil, &r))
 	}
 	select {
 	case large.sending <- struct{}{}:
@@ -84,13 +85,13 @@ func (t *groupTransport) sendSnapshot(p *peer, r snapshotRequest) ([]byte, error
 	}
 	part := positionPart{group: t.group}
 	for part.bytes = range slices.Chunk(r.snapshot, large.partBytes) {
-		if _, err := p.request(t.ctx, class, framePart, wire.Append(nil, &part)); err != nil {
+		if _, err := p.request(t.ctx, class, link.FramePart, wire.Append(nil, &part)); err != nil {
 			return nil, fmt.Errorf("send a state of %d bytes: %w", len(r.snapshot), err)
 		}
 		part.at += uint64(len(part.bytes))
 	}
 	r.snapshot = positionSum(r.snapshot)
-	return p.request(t.ctx, class, frameLargeSnapshot, wire.Append(nil, &r))
+	return p.request(t.ctx, class, link.FrameLargeSnapshot, wire.Append(nil, &r))
 }
 
 // partCollector collects the parts of a position that arrive on one connection.
@@ -150,15 +151,15 @@ func (c *partCollector) complete(r *snapshotRequest) error {
 	return nil
 }
 
-// part answers framePart.
-func (in *inbound) part(ctx context.Context, f frame) {
+// part answers link.FramePart.
+func (in *inbound) part(ctx context.Context, f link.Frame) {
 	var p positionPart
-	err := decodeBody(f.body, &p)
+	err := decodeBody(f.Body, &p)
 	if err == nil {
 		_, err = in.host.awaitGroup(ctx, p.group, openGrace)
 	}
 	if err == nil {
 		err = in.parts.add(&p)
 	}
-	in.respond(f, nil, err)
+	in.Respond(f, nil, err)
 }

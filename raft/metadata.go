@@ -13,6 +13,7 @@ import (
 
 	"balsa/internal/boltfile"
 	"balsa/log/vfs"
+	"balsa/raft/internal/directory"
 )
 
 // MetadataGroup is the id of the cluster-metadata group.
@@ -64,9 +65,9 @@ func (h *Host) OpenMetadata(dir string, members []NodeID, machine StateMachine) 
 func (m *Metadata) start(members []NodeID) error {
 	h := m.host
 	err := m.openStore(members)
-	state := directoryMember
+	state := directory.Member
 	if m.Joining() {
-		state = directoryJoining
+		state = directory.Joining
 	}
 	if errors.Is(err, boltfile.ErrDamaged) {
 		// No mark is stored: with good files the next start is that of a full member.
@@ -75,7 +76,7 @@ func (m *Metadata) start(members []NodeID) error {
 	} else if err != nil {
 		return fmt.Errorf("open the metadata: %w", err)
 	}
-	if err := h.directory.advance(state); err != nil {
+	if err := h.directory.Advance(state); err != nil {
 		return err
 	}
 	m.trimmer.bytes.Store(dataBytes(m.store.entries))
@@ -94,7 +95,7 @@ func (m *Metadata) openStore(members []NodeID) error {
 		return err
 	case len(stored.entries) > 0 || stored.snapshot != nil || m.Joining():
 		return m.store.open(stored)
-	case m.host.used || m.host.directory.currentRoster().state == directoryMember:
+	case m.host.used || m.host.directory.Roster().State == directory.Member:
 		if stored.empty {
 			return describeFile(m.store.file.Path, boltfile.ErrEmpty)
 		}

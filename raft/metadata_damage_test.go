@@ -14,6 +14,7 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 func (n *testNode) metadataFile() string { return filepath.Join(n.dir, MetadataFile) }
@@ -166,8 +167,8 @@ func TestFollowerRefusesDamagedMetadata(t *testing.T) {
 		c.metadata[to] = m
 		c.commitMetadata("payload")
 		term, last := m.raft.CurrentTerm(), m.raft.LastIndex()
-		refuses := func(name string, frame frameType, body []byte) {
-			_, err := from.host.peer(to.id).request(t.Context(), classData, frame, body)
+		refuses := func(name string, frame link.Type, body []byte) {
+			_, err := from.host.peer(to.id).request(t.Context(), link.ClassData, frame, body)
 			if err == nil || !strings.Contains(err.Error(), "is damaged") || m.raft.LastIndex() != last {
 				t.Errorf("%s: %v", name, err)
 			}
@@ -184,12 +185,12 @@ func TestFollowerRefusesDamagedMetadata(t *testing.T) {
 			"index":    sealEntry(&hraft.Log{Index: last, Term: term}),
 		} {
 			header := wire.Append(nil, &appendHeader{term: term, prevIndex: last, prevTerm: term, count: 1})
-			refuses(name, frameAppend, wire.Append(header, (*metadataEntry)(l)))
+			refuses(name, link.FrameAppend, wire.Append(header, (*metadataEntry)(l)))
 		}
 		install := hraft.InstallSnapshotRequest{
 			SnapshotVersion: 1, Term: term, LastLogIndex: last + 9, LastLogTerm: term, Configuration: members,
 		}
 		request := &snapshotRequest{install: install, snapshot: []byte("damaged")}
-		refuses("snapshot", frameSnapshot, wire.Append(nil, request))
+		refuses("snapshot", link.FrameSnapshot, wire.Append(nil, request))
 	})
 }

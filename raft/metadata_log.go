@@ -31,7 +31,7 @@ func (m *metadataLog) StoreLogs(logs []*hraft.Log) error {
 	g.trans.idle.storing(logs[len(logs)-1].Index)
 	g.disk.appending.set()
 	defer g.disk.appending.clear()
-	defer g.host.directory.noteWrite()
+	defer g.host.directory.NoteWrite()
 	err := m.LogStore.StoreLogs(logs)
 	if err == nil {
 		g.trans.stored.set(logs[len(logs)-1].Index)

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"balsa/internal/boltfile"
+	"balsa/raft/internal/directory"
 )
 
 func noError(t testing.TB, errs ...error) {
@@ -216,8 +217,8 @@ func filledTerms(t *testing.T) (*stableDB, string) {
 	for i := range ids {
 		ids[i].Partition = int32(i)
 	}
-	values := directoryValues{"roster": []byte("roster")}
-	noError(t, d.rejoin(ids), directoryBucketOf{d}.writeDirectory(values), d.remove(ids[7]))
+	values := directory.Values{"roster": []byte("roster")}
+	noError(t, d.rejoin(ids), directoryBucketOf{d}.Write(values), d.remove(ids[7]))
 	return d, path
 }
 

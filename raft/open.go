@@ -132,7 +132,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 func (h *Host) afterAppend(notify func(bytes int64)) func(bytes int64) {
 	observe := h.quiet.observer()
 	return func(bytes int64) {
-		h.directory.noteWrite()
+		h.directory.NoteWrite()
 		observe(bytes) // also without records: the workers of a queue wait for such entries
 		if bytes == 0 {
 			return

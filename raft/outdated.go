@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+
+	"balsa/raft/internal/directory"
 )
 
 // ErrOutdated means that a replica's log may lack entries that it has acknowledged. It wraps ErrLostLog, so
@@ -35,7 +37,7 @@ func Rejoin(dir string, logs []GroupID) (err error) {
 	if err != nil {
 		return err
 	}
-	return resetDirectory(directoryBucketOf{stable}, directoryID(id))
+	return directory.Reset(directoryBucketOf{stable}, directory.ID(id))
 }
 
 // markJoiners makes replicas joiners from their next opening on. They keep their terms.

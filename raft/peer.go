@@ -16,6 +16,8 @@ import (
 	"balsa/internal/netio"
 	"balsa/internal/timers"
 	"balsa/log"
+	"balsa/raft/internal/directory"
+	"balsa/raft/internal/link"
 )
 
 // peer is the outgoing link to one other node. The link is up while all its connections are.
@@ -39,33 +41,33 @@ type peer struct {
 type session struct {
 	host        *Host
 	incarnation uint64 // of the peer
-	rosters     *exchange
-	conns       [linkClasses]*conn
+	rosters     *directory.Exchange
+	conns       [link.Classes]*link.Conn
 	done        chan struct{} // closed when any connection broke
 	window      congestionWindow
 	// distance is the round trip of heartbeats. They touch no disk, so the shortest is that of the network.
 	distance shortestTrip
-	// ahead bounds the appends that all groups together have sent ahead. Each counts as smallFrame at
+	// ahead bounds the appends that all groups together have sent ahead. Each counts as link.SmallFrame at
 	// least. The limit is for each node, so that one that hangs costs the others nothing.
 	ahead *semaphore.Weighted
 }
 
 // request sends a request over the connection of a class, after any change of this node's roster.
-func (s *session) request(ctx context.Context, class int, typ frameType, body []byte, records *log.Slice,
+func (s *session) request(ctx context.Context, class int, typ link.Type, body []byte, records *log.Slice,
 ) ([]byte, error) {
 	if err := s.host.Refusal(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
-	if err := s.rosters.shareRoster(ctx); err != nil {
+	if err := s.rosters.ShareRoster(ctx); err != nil {
 		return nil, err
 	}
-	return s.conns[class].request(ctx, typ, body, records)
+	return s.conns[class].Request(ctx, typ, body, records)
 }
 
 // responses returns how many responses have come over the session.
 func (s *session) responses() (n uint64) {
 	for _, c := range s.conns {
-		n += c.responseCount()
+		n += c.ResponseCount()
 	}
 	return n
 }
@@ -74,7 +76,7 @@ func (s *session) responses() (n uint64) {
 // Each process has another number.
 func (h *Host) Incarnation(node NodeID) uint64 {
 	if node == h.node {
-		return h.endpoint.incarnation
+		return h.endpoint.Incarnation
 	}
 	if p := h.peer(node); p != nil {
 		return p.incarnation.Load()
@@ -128,15 +130,15 @@ func (p *peer) run(ctx context.Context) {
 // serve makes s the current session, and returns when one of its connections broke.
 func (p *peer) serve(ctx context.Context, s *session) {
 	var wg sync.WaitGroup
-	broken := make(chan struct{}, linkClasses)
+	broken := make(chan struct{}, link.Classes)
 	for _, c := range s.conns {
 		wg.Go(func() {
-			c.readResponses()
+			c.ReadResponses()
 			broken <- struct{}{}
 		})
 	}
-	for _, c := range s.conns[classData:] {
-		wg.Go(c.probe)
+	for _, c := range s.conns[link.ClassData:] {
+		wg.Go(c.Probe)
 	}
 	p.incarnation.Store(s.incarnation)
 	p.publish(s)
@@ -150,7 +152,7 @@ func (p *peer) serve(ctx context.Context, s *session) {
 	close(s.done)
 	close(stop)
 	for _, c := range s.conns {
-		c.close()
+		c.Close()
 	}
 	wg.Wait()
 }
@@ -188,60 +190,61 @@ func (p *peer) await(ctx context.Context) (*session, error) {
 }
 
 func (p *peer) connect(ctx context.Context, failed int) (*session, error) {
-	s := &session{host: p.host, done: make(chan struct{}), rosters: p.host.directory.newExchange()}
+	s := &session{host: p.host, done: make(chan struct{}), rosters: p.host.directory.NewExchange()}
 	s.ahead = semaphore.NewWeighted(memory.AppendsAhead.Bytes())
 	for class := range s.conns {
 		c, answer, err := p.dial(ctx, s.rosters, uint8(class), failed)
-		if err == nil && class > 0 && answer.incarnation != s.incarnation {
+		if err == nil && class > 0 && answer.Incarnation != s.incarnation {
 			err = errors.New("peer restarted while connecting")
-			c.close()
+			c.Close()
 		}
 		if err != nil {
 			for _, open := range s.conns[:class] {
-				open.close()
+				open.Close()
 			}
 			return nil, err
 		}
-		s.conns[class], s.incarnation = c, answer.incarnation
+		s.conns[class], s.incarnation = c, answer.Incarnation
 	}
 	return s, nil
 }
 
-func (p *peer) dial(ctx context.Context, rosters *exchange, class uint8, failed int) (*conn, hello, error) {
+func (p *peer) dial(ctx context.Context, rosters *directory.Exchange, class uint8, failed int,
+) (*link.Conn, link.Hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	nc, err := p.host.dial(ctx, p.node, failed)
 	if err != nil {
-		return nil, hello{}, err
+		return nil, link.Hello{}, err
 	}
 	netio.DiscardOnClose(nc) // a request that its caller has given up must not arrive when the network heals
 	c, answer, err := p.greet(nc, rosters, class)
 	if err != nil {
-		p.host.endpoint.warnConn(time.Now(), "could not greet a peer", nc.RemoteAddr().String(), err, "peer", p.node)
-		return nil, hello{}, errors.Join(err, nc.Close())
+		p.host.endpoint.Warn(time.Now(), "could not greet a peer", nc.RemoteAddr().String(), err, "peer", p.node)
+		return nil, link.Hello{}, errors.Join(err, nc.Close())
 	}
 	return c, answer, nil
 }
 
-func (p *peer) greet(nc net.Conn, rosters *exchange, class uint8) (*conn, hello, error) {
+func (p *peer) greet(nc net.Conn, rosters *directory.Exchange, class uint8) (*link.Conn, link.Hello, error) {
 	if err := nc.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
-		return nil, hello{}, err
+		return nil, link.Hello{}, err
 	}
-	c, answer, err := p.host.endpoint.greet(nc, int32(p.node), class)
+	c, answer, err := p.host.endpoint.Greet(nc, int32(p.node), class)
 	if err != nil {
-		return nil, hello{}, err
+		return nil, link.Hello{}, err
 	}
-	if err := p.checkNoCopy(answer.incarnation); err != nil {
-		return nil, hello{}, err
+	if err := p.checkNoCopy(answer.Incarnation); err != nil {
+		return nil, link.Hello{}, err
 	}
-	if err := rosters.greetRoster(c, answer); err != nil {
-		return nil, hello{}, err
+	if err := rosters.GreetRoster(c, answer); err != nil {
+		return nil, link.Hello{}, err
 	}
 	return c, answer, nc.SetDeadline(time.Time{})
 }
 
 // request sends a request over the connection of a class. It fails at once if the link is down.
-func (p *peer) request(ctx context.Context, class int, typ frameType, body []byte) ([]byte, error) {
+func (p *peer) request(ctx context.Context, class int, typ link.Type, body []byte) ([]byte, error) {
 	s := p.current()
 	if s == nil {
 		return nil, ErrUnreachable
@@ -249,13 +252,13 @@ func (p *peer) request(ctx context.Context, class int, typ frameType, body []byt
 	return s.request(ctx, class, typ, body, nil)
 }
 
-func bulkClass(g GroupID) int { return classBulk + int(g.hash()%(linkClasses-classBulk)) }
+func bulkClass(g GroupID) int { return link.ClassBulk + int(g.hash()%(link.Classes-link.ClassBulk)) }
 
 // appendClass returns the class for an append with the given number of record bytes. Small appends
 // of all groups share a connection, because then more of them leave with one system call.
 func appendClass(g GroupID, records int64) int {
-	if records < smallFrame {
-		return classData
+	if records < link.SmallFrame {
+		return link.ClassData
 	}
 	return bulkClass(g)
 }

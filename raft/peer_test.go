@@ -8,6 +8,7 @@ import (
 
 	"balsa/internal/bytepool"
 	"balsa/internal/wire"
+	"balsa/raft/internal/link"
 )
 
 // A node with the addresses of another cluster must not exchange entries with it, in either
@@ -43,7 +44,7 @@ func TestOtherClustersAreRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _, err = caller.greet(nc, caller.host.directory.newExchange(), classData)
+		_, _, err = caller.greet(nc, caller.host.directory.NewExchange(), link.ClassData)
 		if refused := err != nil && strings.Contains(err.Error(), "has the data of cluster a"); refused != c.refused || err != nil && !refused {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -60,20 +61,21 @@ func TestOldNodesAreRefused(t *testing.T) {
 				t.Errorf("%s: %v", direction, err)
 			}
 		}
-		_, err := testConn(c.dialSilently(t)).greet(hello{from: 2, to: 1, incarnation: 77})
+		_, err := testConn(c.dialSilently(t)).Greet(link.Hello{From: 2, To: 1, Incarnation: 77})
 		check("the old node calls", err)
 
 		near, far := net.Pipe()
 		defer near.Close()
 		go func() {
 			defer far.Close()
-			f, _ := readFrame(far, &bytepool.Pool{}, maxFrame)
-			h, _ := decodeHello(f.body)
-			h.from, h.to = h.to, h.from
-			_, _ = far.Write(frameBytes(frame{typ: frameHello | frameResponse, body: wire.Append(nil, &h)}))
+			f, _ := link.ReadFrame(far, &bytepool.Pool{}, link.MaxFrame)
+			h, _ := link.DecodeHello(f.Body)
+			h.From, h.To = h.To, h.From
+			f.Type, f.Body = f.Type|link.FrameResponse, wire.Append(nil, &h)
+			_, _ = far.Write(frameBytes(f))
 		}()
 		h := c.nodes[0].host
-		_, _, err = newPeer(h, 2).greet(near, h.directory.newExchange(), classData)
+		_, _, err = newPeer(h, 2).greet(near, h.directory.NewExchange(), link.ClassData)
 		check("the old node answers", err)
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/raft/internal/link"
 )
 
 const (
@@ -217,7 +219,7 @@ func (t *groupTransport) sendAhead(p *pipeline) bool {
 	c := t.newChunk(&req)
 	c.header.ahead = true
 	err := t.fill(c, n, t.started.Load().CommitIndex())
-	cost := max(c.size, smallFrame)
+	cost := max(c.size, link.SmallFrame)
 	// The term is checked last: a later leader may have replaced the entries, or raised the commit index.
 	if err != nil || !t.leadsIn(p.term) || t.deferredIn(n, c) != nil || !s.ahead.TryAcquire(cost) {
 		c.release()

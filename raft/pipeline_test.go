@@ -13,6 +13,7 @@ import (
 	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/log/vfs"
+	"balsa/raft/internal/link"
 )
 
 const farTrip = 20 * time.Millisecond
@@ -39,7 +40,7 @@ func newDistant(t *testing.T, configure func(*fleet)) *distant {
 	time.Sleep(10 * time.Second)
 	d.loseRequests(func(r lostRequest) bool {
 		var h appendHeader
-		if r.typ != frameAppend || decodeBody(r.body, &h) != nil || h.count == 0 {
+		if r.Type != link.FrameAppend || decodeBody(r.Body, &h) != nil || h.count == 0 {
 			return false
 		}
 		if d.appends[r.to].Add(1); h.ahead {
@@ -309,7 +310,7 @@ func TestFollowerPutsAppendsInOrder(t *testing.T) {
 			d.holdAppends(func(_ NodeID, h appendHeader) bool {
 				return h.lastIndex() == large && !timers.Sleep(t.Context(), tt.late)
 			})
-			d.propose(2 * smallFrame)
+			d.propose(2 * link.SmallFrame)
 			time.Sleep(farTrip / 2)
 			if took := d.stream(1, 0, d.small); took < tt.late || took > tt.late+2*farTrip {
 				t.Errorf("behind an append that is %v late, an entry took %v", tt.late, took)
@@ -349,7 +350,7 @@ func TestNothingCommitsBehindALostAppend(t *testing.T) {
 
 func TestAppendsToASilentFollowerAreBounded(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ free, want int64 }{{memory.AppendsAhead.Bytes(), 7}, {3 * smallFrame, 3}} {
+	for _, tt := range []struct{ free, want int64 }{{memory.AppendsAhead.Bytes(), 7}, {3 * link.SmallFrame, 3}} {
 		synctest.Test(t, func(t *testing.T) {
 			d := newDistant(t, nil)
 			if !d.nodes[1].peer(3).current().ahead.TryAcquire(memory.AppendsAhead.Bytes() - tt.free) {

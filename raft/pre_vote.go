@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/link"
 )
 
 // preVoteTimeout bounds the wait for the responses of the other voters. A busy node may be slow to
@@ -80,7 +81,7 @@ func (c *campaign) ask(q *preVoteRequest, voters []NodeID) (responses map[NodeID
 		}
 		wg.Go(func() {
 			var s preVoteResponse
-			answer, err := h.peer(v).request(ctx, classControl, frameCall, request)
+			answer, err := h.peer(v).request(ctx, link.ClassControl, link.FrameCall, request)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil && wire.Decode(answer, &s) == nil {

@@ -126,7 +126,7 @@ func (g *Group) InSync(epoch log.Epoch, node NodeID, incarnation uint64) bool {
 		return false
 	}
 	if node == g.host.node {
-		return incarnation == g.host.endpoint.incarnation
+		return incarnation == g.host.endpoint.Incarnation
 	}
 	// A removed member acknowledges the last entries, and then deletes its log. A rebuilt one cannot
 	// stand in for another replica until it has its vote.

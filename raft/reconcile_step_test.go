@@ -3,6 +3,8 @@ package raft
 import (
 	"maps"
 	"testing"
+
+	"balsa/raft/internal/directory"
 )
 
 // If the log was compacted, a returning replica with old entries must start again with nothing,
@@ -119,7 +121,7 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 	if err := j.load(stable); err != nil || !j.joining.Load() || j.incarnation == 0 {
 		t.Fatalf("joining %v, incarnation %d, %v", j.joining.Load(), j.incarnation, err)
 	}
-	guard := votingGuard{stable, j, &keeper{}}
+	guard := votingGuard{stable, j, &directory.Keeper{}}
 	if err := guard.SetUint64(lastVoteTerm, 3); err == nil {
 		t.Error("recorded the term of a vote")
 	}

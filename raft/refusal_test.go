@@ -9,11 +9,13 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log/vfs"
+	"balsa/raft/internal/directory"
+	"balsa/raft/internal/link"
 )
 
 // snapshots stops all nodes, copies their disks, and starts them again.
 func (c *rosterCluster) snapshots() (images []testDisk) {
-	time.Sleep(3 * stampInterval)
+	time.Sleep(3 * directory.StampInterval)
 	c.down(c.nodes...)
 	for _, n := range c.nodes {
 		image := testDisk{n.fs.(*vfs.Mem).Kill(), c.t.TempDir()}
@@ -30,7 +32,7 @@ func (c *rosterCluster) snapshots() (images []testDisk) {
 func (c *rosterCluster) work(prefix string, stamps int) (values []string) {
 	for i := range stamps {
 		values = append(values, c.write(prefix+string(rune('a'+i)), 1)...)
-		time.Sleep(2 * stampInterval)
+		time.Sleep(2 * directory.StampInterval)
 	}
 	return values
 }
@@ -39,7 +41,7 @@ func (c *rosterCluster) work(prefix string, stamps int) (values []string) {
 func (c *rosterCluster) revert(n *testNode, d testDisk) testDisk {
 	before := c.swap(n, d)
 	c.up(n)
-	time.Sleep(3 * stampInterval)
+	time.Sleep(3 * directory.StampInterval)
 	return before
 }
 
@@ -159,7 +161,7 @@ func TestLostNodesThatReturnStayOut(t *testing.T) {
 		survivor := c.drill(c.swap(c.nodes[0], testDisk{}))[0]
 		c.swap(c.nodes[0], survivor)
 		c.up(c.nodes...)
-		time.Sleep(3 * stampInterval)
+		time.Sleep(3 * directory.StampInterval)
 		c.wantRefusal(c.nodes[0], nil)
 		c.down(c.nodes[0])
 		time.Sleep(10 * quick.Election)
@@ -176,12 +178,14 @@ func TestObjectionOfAStrangerEndsWithIt(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
 		want := c.write("a", 3)
 		caller := testConn(c.dialSilently(t))
-		if _, err := caller.greet(hello{from: 4, to: 1, incarnation: 77, mark: markCall}); err != nil {
+		if _, err := caller.Greet(link.Hello{From: 4, To: 1, Incarnation: 77, Mark: link.MarkCall}); err != nil {
 			t.Fatal(err)
 		}
-		theirs := &roster{id: 5, state: directoryMember, joined: rosterEntries{{node: 1}: {term: 9, id: noDirectory}}}
+		theirs := &directory.Roster{
+			ID: 5, State: directory.Member, Joined: directory.Entries{{Node: 1}: {Term: 9, ID: directory.LostID}},
+		}
 		// The answer is the refusal.
-		_, _ = caller.roundTrip(frameRoster, wire.Append(nil, &rosterFrame{roster: theirs}))
+		_, _ = caller.RoundTrip(link.FrameRoster, wire.Append(nil, &directory.RosterFrame{Roster: theirs}))
 		if d := c.nodes[0].host.Directory(); !d.Lost || d.Objector != 4 {
 			t.Fatalf("%+v", d)
 		}

@@ -21,6 +21,7 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
+	"balsa/raft/internal/link"
 )
 
 // follower returns a running node that does not lead.
@@ -179,7 +180,8 @@ func TestEntriesThatWereReplacedAreRefused(t *testing.T) {
 		b := batch.Build([][]byte{[]byte("v")}, 1)
 		b.Stamp(0, test.term)
 		h := appendHeader{term: 5, prevIndex: 4, prevTerm: 3, count: 1, lastTerm: uint64(test.chosen), batches: true}
-		if _, _, err := decodeAppend(1, append(wire.Append(nil, &h), b...)); test.ok != (err == nil) || err != nil && !errors.Is(err, errFrame) {
+		_, _, err := decodeAppend(1, append(wire.Append(nil, &h), b...))
+		if test.ok != (err == nil) || err != nil && !errors.Is(err, link.ErrMalformed) {
 			t.Errorf("%+v: err = %v", test, err)
 		}
 	}
@@ -304,7 +306,7 @@ func TestPeerListenerSurvivesAFailedAccept(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nc.Close()
-	if _, err := testConn(nc).greet(hello{from: 2, to: 1, incarnation: anonymous}); err != nil {
+	if _, err := testConn(nc).Greet(link.Hello{From: 2, To: 1, Incarnation: link.Anonymous}); err != nil {
 		t.Errorf("no answer to hello: %v", err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"balsa/internal/peererr"
+	"balsa/raft/internal/link"
 )
 
 // This file has what serves only to talk to nodes of release 0.5.
@@ -28,7 +29,7 @@ func reasonInText(text string) error {
 	case strings.HasPrefix(text, noServiceText):
 		return peererr.ErrNoService
 	case strings.Contains(text, malformedText):
-		return errFrame
+		return link.ErrMalformed
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"balsa/internal/peererr"
+	"balsa/raft/internal/link"
 )
 
 func TestErrorTextsOfRelease05(t *testing.T) {
@@ -13,7 +14,7 @@ func TestErrorTextsOfRelease05(t *testing.T) {
 		sent, reason error
 	}{
 		{"no service 7 on node 2", noServiceError{7, 2}, peererr.ErrNoService},
-		{"malformed frame: cut", frameErr(errors.New("cut")), errFrame},
+		{"malformed frame: cut", frameErr(errors.New("cut")), link.ErrMalformed},
 	} {
 		if got := string(encodeError(c.sent)[1:]); got != c.text {
 			t.Errorf("release 0.5 gets %q, and expects %q", got, c.text)

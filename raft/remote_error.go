@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"balsa/internal/peererr"
+	"balsa/raft/internal/link"
 )
 
 // Codes of errors that the caller recognizes with errors.Is. A code is the first byte of an error
@@ -32,7 +33,7 @@ func (e *RemoteError) Unwrap() error {
 	case codeNoService:
 		return peererr.ErrNoService
 	case codeMalformed:
-		return errFrame
+		return link.ErrMalformed
 	}
 	return reasonInText(e.Text)
 }
@@ -49,7 +50,7 @@ func (e noServiceError) Error() string {
 
 func (noServiceError) Unwrap() error { return peererr.ErrNoService }
 
-// encodeError returns the body of a frameError: a code, then a text for people.
+// EncodeError returns the body of a frameError: a code, then a text for people.
 func encodeError(err error) []byte {
 	// A wrapped one comes from a call that a service has made, and that service has run.
 	_, noService := err.(noServiceError) //nolint:errorlint // see above
@@ -63,13 +64,13 @@ func encodeError(err error) []byte {
 		code = codeNotLeader
 	case errors.Is(err, ErrClosed):
 		code = codeClosed
-	case errors.Is(err, errFrame):
+	case errors.Is(err, link.ErrMalformed):
 		return append([]byte{codeMalformed}, withMalformedText(err.Error())...)
 	}
 	return append([]byte{code}, err.Error()...)
 }
 
-// decodeError is the inverse of encodeError. body is not empty.
+// DecodeError is the inverse of EncodeError. body is not empty.
 func decodeError(body []byte) error {
 	switch body[0] {
 	case codeUnknownGroup:

@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"balsa/internal/peererr"
+	"balsa/raft/internal/link"
 )
 
 func TestRemoteErrorsHaveCodes(t *testing.T) {
 	for want, sent := range map[error]error{
 		peererr.ErrNoService: noServiceError{7, 2},
-		errFrame:             fmt.Errorf("%w: entry 3", errFrame),
+		link.ErrMalformed:    fmt.Errorf("%w: entry 3", link.ErrMalformed),
 	} {
 		body := encodeError(sent)
 		reworded := append(body[:1:1], "other words"...)

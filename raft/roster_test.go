@@ -12,6 +12,8 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log/vfs"
+	"balsa/raft/internal/directory"
+	"balsa/raft/internal/link"
 )
 
 // rosterCluster is a cluster in a bubble whose nodes also have a metadata group.
@@ -207,14 +209,14 @@ func TestEntriesWaitUntilTheRosterIsStored(t *testing.T) {
 			return store.file.DB.Update(f)
 		}
 		store.mu.Unlock()
-		news := rosterEntry{index: 5, id: 6}
-		if err := leader.host.directory.mergeRoster(rosterEntries{{node: 7}: news}); err != nil {
+		news := directory.Entry{Index: 5, ID: 6}
+		if err := leader.host.directory.Merge(directory.Entries{{Node: 7}: news}); err != nil {
 			t.Fatal(err)
 		}
 		if err := proposeWithin(leader.group, time.Minute); err != nil {
 			t.Fatalf("the slow fsync has cost the leadership: %v", err)
 		}
-		if follower.host.directory.currentRoster().joined[clusterNode{node: 7}] != news {
+		if follower.host.directory.Roster().Joined[directory.Node{Node: 7}] != news {
 			t.Error("the follower has acknowledged an entry before it stored the roster")
 		}
 	})
@@ -225,12 +227,12 @@ func TestRosterOfACopyIsIgnored(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
 		time.Sleep(time.Second)
 		caller := testConn(c.dialSilently(t))
-		if _, err := caller.greet(hello{from: 2, to: 1, incarnation: 77, mark: markCall}); err != nil {
+		if _, err := caller.Greet(link.Hello{From: 2, To: 1, Incarnation: 77, Mark: link.MarkCall}); err != nil {
 			t.Fatal(err)
 		}
-		copied := *c.nodes[1].host.directory.currentRoster()
-		copied.joined = rosterEntries{{node: 1}: {index: 5, id: 6}}
-		_, err := caller.roundTrip(frameRoster, wire.Append(nil, &rosterFrame{roster: &copied}))
+		copied := *c.nodes[1].host.directory.Roster()
+		copied.Joined = directory.Entries{{Node: 1}: {Index: 5, ID: 6}}
+		_, err := caller.RoundTrip(link.FrameRoster, wire.Append(nil, &directory.RosterFrame{Roster: &copied}))
 		if err == nil || !strings.Contains(err.Error(), "another process") || isReplaced(c.nodes[0]) {
 			t.Errorf("answer: %v; node 1 counts as replaced: %t", err, isReplaced(c.nodes[0]))
 		}
@@ -239,10 +241,10 @@ func TestRosterOfACopyIsIgnored(t *testing.T) {
 
 func TestEntriesOfAnotherClusterReplaceNobody(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
-		foreign := rosterEntries{
-			{cluster: "other", node: 1}: {index: 5, id: 6}, {cluster: "other", node: 2}: {index: 7, id: 8},
+		foreign := directory.Entries{
+			{Cluster: "other", Node: 1}: {Index: 5, ID: 6}, {Cluster: "other", Node: 2}: {Index: 7, ID: 8},
 		}
-		if err := c.nodes[2].host.directory.mergeRoster(foreign); err != nil {
+		if err := c.nodes[2].host.directory.Merge(foreign); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)

@@ -8,6 +8,7 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log"
+	"balsa/raft/internal/link"
 )
 
 // chunk is one request to a follower, and later its answer. If its entries end within a gap, it has the
@@ -112,7 +113,7 @@ func (t *groupTransport) exchange(s *session, n NodeID, c *chunk) error {
 			body = wire.Append(body, (*metadataEntry)(l))
 		}
 	}
-	answer, err := s.request(t.ctx, appendClass(t.group, c.records.Bytes), frameAppend, body, &c.records)
+	answer, err := s.request(t.ctx, appendClass(t.group, c.records.Bytes), link.FrameAppend, body, &c.records)
 	if err != nil {
 		if t.leadsIn(c.header.term) { // otherwise a later leader may have replaced the records
 			c.suspectAfter(err)

@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 // shipping is a group that node 1 leads. It counts and delays the appends to each node.
@@ -28,7 +29,7 @@ func newShipping(t *testing.T) (s *shipping, trip time.Duration) {
 	s.delay[2].Store(int64(trip))
 	s.delay[3].Store(int64(trip * 3 / 2))
 	s.loseRequests(func(r lostRequest) bool {
-		if r.typ != frameAppend {
+		if r.Type != link.FrameAppend {
 			return false
 		}
 		s.appends[r.to].Add(1)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/raft/internal/link"
 )
 
 // failingStore is a term store on a disk that fails until a certain time.
@@ -61,7 +63,7 @@ func TestClosingGroupDoesNotAnswer(t *testing.T) {
 				g.trans.cancel()
 			}
 			beat := binary.BigEndian.AppendUint64(g.id.appendTo(nil), 1)
-			answer, err := leader.roundTrip(frameHeartbeats, beat)
+			answer, err := leader.RoundTrip(link.FrameHeartbeats, beat)
 			if err != nil {
 				t.Fatal(err)
 			}

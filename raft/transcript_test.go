@@ -21,6 +21,7 @@ import (
 	"balsa/internal/testenv"
 	"balsa/internal/wire"
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 // TestTranscripts runs the elections in testdata on three real nodes with a simulated clock. The
@@ -210,16 +211,16 @@ func (s *transcript) connect(ctx context.Context, from, to NodeID) (net.Conn, er
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.conns[r] = append(s.conns[r], client, server)
-	appends := map[uint64]frame{} // by id; guarded by mu
-	go s.relay(r, client, server, func(f frame) string {
-		if f.typ == frameAppend {
-			appends[f.id] = f
+	appends := map[uint64]link.Frame{} // by id; guarded by mu
+	go s.relay(r, client, server, func(f link.Frame) string {
+		if f.Type == link.FrameAppend {
+			appends[f.ID] = f
 		}
 		return s.showRequest(f)
 	})
-	go s.relay(route{to, from}, server, client, func(f frame) string {
-		if f.typ == frameAppend+frameResponse {
-			s.noteAppend(r, appends[f.id], f)
+	go s.relay(route{to, from}, server, client, func(f link.Frame) string {
+		if f.Type == link.FrameAppend+link.FrameResponse {
+			s.noteAppend(r, appends[f.ID], f)
 		}
 		return s.showResponse(f)
 	})
@@ -227,16 +228,16 @@ func (s *transcript) connect(ctx context.Context, from, to NodeID) (net.Conn, er
 }
 
 // relay copies frames until a connection ends. It holds those for which show returns a text.
-func (s *transcript) relay(r route, from, to net.Conn, show func(frame) string) {
+func (s *transcript) relay(r route, from, to net.Conn, show func(link.Frame) string) {
 	defer to.Close()
 	for pool := new(bytepool.Pool); ; {
-		f, err := readFrame(from, pool, maxFrame)
+		f, err := link.ReadFrame(from, pool, link.MaxFrame)
 		if err != nil {
 			return
 		}
-		header := make([]byte, frameHeaderLen)
-		putFrameHeader(header, f.typ, f.id, len(f.body))
-		send := func() { _, _ = to.Write(slices.Concat(header, f.body)) }
+		header := make([]byte, link.FrameHeaderLen)
+		link.PutFrameHeader(header, f.Type, f.ID, len(f.Body))
+		send := func() { _, _ = to.Write(slices.Concat(header, f.Body)) }
 		s.mu.Lock()
 		text := show(f)
 		if text != "" {
@@ -250,47 +251,47 @@ func (s *transcript) relay(r route, from, to net.Conn, show func(frame) string) 
 	}
 }
 
-func (s *transcript) showRequest(f frame) string {
-	switch f.typ {
-	case frameHello, frameRoster, frameHeartbeats, frameAppend:
+func (s *transcript) showRequest(f link.Frame) string {
+	switch f.Type {
+	case link.FrameHello, link.FrameRoster, link.FrameHeartbeats, link.FrameAppend:
 		return ""
-	case frameCall:
+	case link.FrameCall:
 		var q preVoteRequest
-		if s.check(wire.Decode(f.body[1:], &q)); q.handsOver {
+		if s.check(wire.Decode(f.Body[1:], &q)); q.handsOver {
 			return "pre-vote: stand in my place"
 		}
 		return "pre-vote"
-	case frameVote:
+	case link.FrameVote:
 		var v vote
-		s.check(decodeBody(f.body, &v))
+		s.check(decodeBody(f.Body, &v))
 		return fmt.Sprintf("vote term=%d last=%d/%d", v.term, v.lastTerm, v.lastIndex)
 	}
-	return fmt.Sprintf("frame of type %d", f.typ)
+	return fmt.Sprintf("frame of type %d", f.Type)
 }
 
-func (s *transcript) showResponse(f frame) string {
-	switch f.typ - frameResponse {
-	case frameHello, frameRoster, frameHeartbeats, frameAppend:
+func (s *transcript) showResponse(f link.Frame) string {
+	switch f.Type - link.FrameResponse {
+	case link.FrameHello, link.FrameRoster, link.FrameHeartbeats, link.FrameAppend:
 		return ""
-	case frameCall:
+	case link.FrameCall:
 		var a preVoteResponse
-		if s.check(wire.Decode(f.body, &a)); a.leader != NoNode {
+		if s.check(wire.Decode(f.Body, &a)); a.leader != NoNode {
 			return fmt.Sprintf("pre-vote response leader=%d", a.leader)
 		}
 		return fmt.Sprintf("pre-vote response leader=none term=%d last=%d/%d", a.term, a.end.term, a.end.index)
-	case frameVote:
+	case link.FrameVote:
 		var v vote
-		s.check(decodeBody(f.body, &v))
+		s.check(decodeBody(f.Body, &v))
 		return fmt.Sprintf("vote response term=%d granted=%t", v.term, v.transfer)
 	}
-	return fmt.Sprintf("frame of type %d: %q", f.typ, f.body)
+	return fmt.Sprintf("frame of type %d: %q", f.Type, f.Body)
 }
 
 // noteAppend keeps the entries of an append if the follower has acknowledged them.
-func (s *transcript) noteAppend(r route, request, response frame) {
+func (s *transcript) noteAppend(r route, request, response link.Frame) {
 	var answer appendResponse
-	s.check(decodeBody(response.body, &answer))
-	_, req, err := decodeAppend(r.from, request.body)
+	s.check(decodeBody(response.Body, &answer))
+	_, req, err := decodeAppend(r.from, request.Body)
 	if s.check(err); err != nil || !answer.Success {
 		return
 	}

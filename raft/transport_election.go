@@ -7,6 +7,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/link"
 )
 
 // RequestVote asks a node for its vote.
@@ -17,7 +18,7 @@ func (t *groupTransport) RequestVote(id hraft.ServerID, _ hraft.ServerAddress, r
 	node := parseNode(string(id))
 	t.askedVotes.Add(1)
 	defer t.askedVotes.Add(-1)
-	answer, err := t.elect(node, frameVote, v)
+	answer, err := t.elect(node, link.FrameVote, v)
 	*resp = hraft.RequestVoteResponse{RPCHeader: rpcHeader(node), Term: answer.term, Granted: answer.transfer}
 	return err
 }
@@ -27,14 +28,14 @@ func (t *groupTransport) TimeoutNow(id hraft.ServerID, _ hraft.ServerAddress, _ 
 	resp *hraft.TimeoutNowResponse,
 ) error {
 	node := parseNode(string(id))
-	_, err := t.elect(node, frameTimeoutNow, vote{})
+	_, err := t.elect(node, link.FrameTimeoutNow, vote{})
 	*resp = hraft.TimeoutNowResponse{RPCHeader: rpcHeader(node)}
 	return err
 }
 
 // elect sends a request that belongs to an election and returns the answer.
-func (t *groupTransport) elect(node NodeID, typ frameType, v vote) (vote, error) {
-	if typ != frameTimeoutNow && !t.disk.canLead() {
+func (t *groupTransport) elect(node NodeID, typ link.Type, v vote) (vote, error) {
+	if typ != link.FrameTimeoutNow && !t.disk.canLead() {
 		return vote{}, errStalled // others may be able to append as the leader
 	}
 	p := t.host.peer(node)
@@ -43,7 +44,7 @@ func (t *groupTransport) elect(node NodeID, typ frameType, v vote) (vote, error)
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, voteTimeout)
 	defer cancel()
-	if typ == frameVote && p.current() == nil {
+	if typ == link.FrameVote && p.current() == nil {
 		// A leader can hand over as soon as its own link is back. The link in this direction
 		// follows in a moment.
 		soon, cancel := context.WithTimeout(ctx, beatInterval)
@@ -51,11 +52,11 @@ func (t *groupTransport) elect(node NodeID, typ frameType, v vote) (vote, error)
 		cancel()
 	}
 	v.group = t.group
-	answer, err := p.request(ctx, classControl, typ, wire.Append(nil, &v))
+	answer, err := p.request(ctx, link.ClassControl, typ, wire.Append(nil, &v))
 	if err != nil {
 		return vote{}, err
 	}
-	if typ == frameTimeoutNow {
+	if typ == link.FrameTimeoutNow {
 		return vote{}, nil
 	}
 	var got vote

@@ -9,6 +9,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 // A follower commits up to the smaller of the leader's commit index and its own last entry. That
@@ -127,8 +128,8 @@ func TestIdleGroupSleeps(t *testing.T) {
 		want := c.write("a", 3)
 		time.Sleep(time.Minute) // the elections of the start are over
 		leader := c.leader()
-		control := leader.host.peer(c.follower().id).current().conns[classControl]
-		requests := control.responseCount
+		control := leader.host.peer(c.follower().id).current().conns[link.ClassControl]
+		requests := control.ResponseCount
 		resting, epoch, before := leader.group.trans.idle.awake.Load(), leader.group.Leadership().Epoch, requests()
 		time.Sleep(time.Hour)
 		if now := leader.group.trans.idle.awake.Load(); resting == nil || now != resting {
@@ -181,9 +182,9 @@ func TestIdleGroupSendsNoAppends(t *testing.T) {
 	follower := c.follower()
 	data := leader.host.peer(follower.id).current().conns[appendClass(c.id, 0)]
 	time.Sleep(10 * quick.Commit) // the followers learn the last commit index
-	before := data.responseCount()
+	before := data.ResponseCount()
 	time.Sleep(20 * quick.Commit) // the library sends ten or more empty appends
-	if after := data.responseCount(); after != before {
+	if after := data.ResponseCount(); after != before {
 		t.Errorf("%d requests for an idle group", after-before)
 	}
 }

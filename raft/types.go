@@ -14,6 +14,7 @@ import (
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/raft/internal/link"
 )
 
 // NodeID is a broker's id, Kafka's node.id.
@@ -105,7 +106,7 @@ var (
 	// elect a leader that lacks them.
 	ErrLostLog = errors.New("the log of a replica that took part before is missing")
 	// ErrUnreachable means that there is no connection to the node.
-	ErrUnreachable = errUnreachable
+	ErrUnreachable = link.ErrUnreachable
 )
 
 // Entry is a committed entry.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/link"
 )
 
 // An unreadable replica cannot read some of its older entries. It goes on voting and acknowledging, until
@@ -88,7 +89,7 @@ func (g *Group) fullCondition() condition {
 
 // suspectAfter has the chunk's records verified if the follower has refused them as malformed.
 func (c *chunk) suspectAfter(err error) {
-	if remote, ok := errors.AsType[*RemoteError](err); ok && errors.Is(remote, errFrame) {
+	if remote, ok := errors.AsType[*RemoteError](err); ok && errors.Is(remote, link.ErrMalformed) {
 		for _, r := range c.records.Ranges {
 			r.Suspect()
 		}

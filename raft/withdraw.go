@@ -1,6 +1,10 @@
 package raft
 
-import "slices"
+import (
+	"slices"
+
+	"balsa/raft/internal/link"
+)
 
 // Withdraw takes this node out of all its groups because its disk is broken, or lets it return. Meanwhile
 // its replicas neither lead, vote nor acknowledge. Its peers treat it as dead, but Call still works.
@@ -30,7 +34,7 @@ func (h *Host) Stalled() bool {
 // requests may wait for the peer's disk.
 func (h *heartbeats) setWithdrawn(s *session, withdrawn bool) {
 	if was := h.withdrawn.Swap(withdrawn); withdrawn && !was {
-		s.conns[classControl].close()
+		s.conns[link.ClassControl].Close()
 		h.peer.host.peerDied(h.peer.node, "its disk is broken")
 	}
 }

@@ -1,4 +1,4 @@
-package raft
+package directory
 
 import (
 	"cmp"
@@ -13,11 +13,11 @@ import (
 	"balsa/internal/wire"
 )
 
-// stampInterval is the time between two stamps of a node that writes. It also bounds how long a node
+// StampInterval is the time between two stamps of a node that writes. It also bounds how long a node
 // keeps the stamps of its peers only in memory.
-const stampInterval = time.Second
+const StampInterval = time.Second
 
-// stampStore keeps the stamps in the term store. Only keeper.keepStamps writes them, so no request waits for
+// stampStore keeps the stamps in the term store. Only Keeper.Run writes them, so no request waits for
 // the disk because of a stamp.
 type stampStore struct {
 	wrote  atomic.Bool   // a replica has stored an entry or a vote since the last stamp
@@ -30,38 +30,38 @@ type stampStore struct {
 }
 
 // openStamps reads the stamps, and begins a run if the node can have peers.
-func (k *keeper) openStamps() error {
+func (k *Keeper) openStamps() error {
 	s := &k.stamps
 	s.urgent = make(chan struct{}, 1)
-	err := errors.Join(k.stable.readDirectory(stampsKey, &s.stamps), k.stable.readDirectory(pastsKey, pasts{&s.stamps}))
+	err := errors.Join(k.Store.Read(stampsKey, &s.stamps), k.Store.Read(pastsKey, pasts{&s.stamps}))
 	if err != nil {
 		return fmt.Errorf("read the stamps from the term store: %w", err)
 	}
 	if s.known == nil {
-		s.known = map[clusterNode]stamp{}
+		s.known = map[Node]stamp{}
 	}
-	if !k.hasPeers {
+	if !k.HasPeers {
 		return nil
 	}
-	s.own = s.own.restarted(k.roster.current.Load().id, k.incarnation)
-	return k.stable.writeDirectory(s.encoded())
+	s.own = s.own.restarted(k.roster.current.Load().ID, k.Incarnation)
+	return k.Store.Write(s.encoded())
 }
 
 // encoded returns the stamps as the term store has them.
-func (s *stamps) encoded() directoryValues {
-	return directoryValues{stampsKey: wire.Append(nil, s), pastsKey: wire.Append(nil, pasts{s})}
+func (s *stamps) encoded() Values {
+	return Values{stampsKey: wire.Append(nil, s), pastsKey: wire.Append(nil, pasts{s})}
 }
 
-// noteWrite is called after a replica has stored an entry or a vote.
-func (k *keeper) noteWrite() {
+// NoteWrite is called after a replica has stored an entry or a vote.
+func (k *Keeper) NoteWrite() {
 	if s := &k.stamps; !s.wrote.Load() { // cheaper than a store on each append
 		s.wrote.Store(true)
 	}
 }
 
-// keepStamps saves the stamps, and lets objections expire, until ctx ends.
-func (k *keeper) keepStamps(ctx context.Context) {
-	ticker := time.NewTicker(stampInterval)
+// Run saves the stamps, and lets objections expire, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	ticker := time.NewTicker(StampInterval)
 	defer ticker.Stop()
 	for ctx.Err() == nil {
 		select {
@@ -76,11 +76,11 @@ func (k *keeper) keepStamps(ctx context.Context) {
 
 // saveStamps raises the own stamp if that is due, and stores all changes. The stamp rises only after a
 // peer has accepted the last one, so a node that is alone cannot count past the evidence against it.
-func (k *keeper) saveStamps() {
+func (k *Keeper) saveStamps() {
 	s := &k.stamps
 	s.mu.Lock()
 	next := stamps{s.own, s.known}
-	raises := s.accepted && k.refused() == nil && (s.wrote.Swap(false) || !s.own.confirmed())
+	raises := s.accepted && k.Refused() == nil && (s.wrote.Swap(false) || !s.own.confirmed())
 	if raises {
 		next.own.count++
 	}
@@ -92,21 +92,21 @@ func (k *keeper) saveStamps() {
 	s.unsaved = false
 	s.mu.Unlock()
 
-	err := k.stable.writeDirectory(encoded)
+	err := k.Store.Write(encoded)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case err != nil: // the next call tries again, and other writes report the disk's fault
 		s.unsaved = true
-		k.noteWrite()
+		k.NoteWrite()
 	case raises:
 		s.own, s.accepted = next.own, false
 	}
 }
 
 // ownStamp returns the stamp for the peers. A directory has none before it is a member of a known cluster.
-func (k *keeper) ownStamp() stamp {
-	if k.roster.current.Load().state != directoryMember || k.lacksCluster() {
+func (k *Keeper) ownStamp() stamp {
+	if k.roster.current.Load().State != Member || k.LacksCluster() {
 		return stamp{}
 	}
 	k.stamps.mu.Lock()
@@ -114,37 +114,37 @@ func (k *keeper) ownStamp() stamp {
 	return k.stamps.own
 }
 
-// lacksCluster reports whether the node has yet to learn the id of its cluster.
-func (k *keeper) lacksCluster() bool { return k.learnsCluster && k.cluster() == "" }
+// LacksCluster reports whether the node has yet to learn the id of its cluster.
+func (k *Keeper) LacksCluster() bool { return k.LearnsCluster && k.Cluster() == "" }
 
 // stampsToSend returns a copy of the stamps.
-func (k *keeper) stampsToSend() stamps {
+func (k *Keeper) stampsToSend() stamps {
 	own := k.ownStamp()
 	k.stamps.mu.Lock()
 	defer k.stamps.mu.Unlock()
 	return stamps{own, maps.Clone(k.stamps.known)}
 }
 
-// mergeStamps learns the stamps of a peer that has passed keeper.examine.
-func (k *keeper) mergeStamps(peer clusterNode, theirs stamps) {
+// mergeStamps learns the stamps of a peer that has passed Keeper.examine.
+func (k *Keeper) mergeStamps(peer Node, theirs stamps) {
 	s, r := &k.stamps, k.roster.current.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.learn(r, peer, theirs.own)
 	for n, one := range theirs.known {
-		if n.node != k.node {
+		if n.Node != k.Node {
 			s.learn(r, n, one)
 		}
 	}
-	if theirs.known[clusterNode{peer.cluster, k.node}].same(s.own) {
+	if theirs.known[Node{peer.Cluster, k.Node}].same(s.own) {
 		s.accepted = true
 	}
 }
 
 // learn keeps a stamp of another node if it is later than the known one. The caller holds s.mu.
-func (s *stampStore) learn(r *roster, n clusterNode, is stamp) {
+func (s *stampStore) learn(r *Roster, n Node, is stamp) {
 	was, known := s.known[n]
-	fits := known || len(s.known) < maxStamps && len(n.cluster) <= maxClusterID
+	fits := known || len(s.known) < maxStamps && len(n.Cluster) <= maxClusterID
 	if is.same(was) || !fits || !r.isCurrent(n, is) || r.isCurrent(n, was) && !is.covers(was) {
 		return
 	}

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"bytes"
@@ -34,9 +34,9 @@ func newWrites(t *testing.T) *writes {
 
 // frameOf returns a frame with a body of n bytes, in memory from the pool.
 func frameOf(pool *bytepool.Pool, id uint64, n int) []byte {
-	b := pool.Get(frameHeaderLen + n)
+	b := pool.Get(FrameHeaderLen + n)
 	clear(b)
-	putFrameHeader(b, frameAppend, id, n)
+	PutFrameHeader(b, FrameAppend, id, n)
 	return b
 }
 
@@ -66,8 +66,8 @@ func TestSmallFramesLeaveTogether(t *testing.T) {
 	}
 	r := bytes.NewReader(nc.list[0])
 	for id := range uint64(frames) {
-		if f, err := readFrame(r, pool, maxFrame); err != nil || f.id != id {
-			t.Fatalf("frame %d: got %d, %v", id, f.id, err)
+		if f, err := ReadFrame(r, pool, MaxFrame); err != nil || f.ID != id {
+			t.Fatalf("frame %d: got %d, %v", id, f.ID, err)
 		}
 	}
 	if r.Len() > 0 {
@@ -78,7 +78,7 @@ func TestSmallFramesLeaveTogether(t *testing.T) {
 func TestLargeFramesLeaveAlone(t *testing.T) {
 	nc, pool := newWrites(t), &bytepool.Pool{}
 	o := outbox{nc: nc, pool: pool}
-	if err := o.write(frameOf(pool, 1, smallFrame)); err != nil {
+	if err := o.write(frameOf(pool, 1, SmallFrame)); err != nil {
 		t.Fatal(err)
 	}
 	if err := o.writeNow(frameOf(pool, 2, 0), &log.Slice{}); err != nil {
@@ -93,7 +93,7 @@ func TestOutboxOfBrokenConnection(t *testing.T) {
 	nc, pool := newWrites(t), &bytepool.Pool{}
 	o := outbox{nc: nc, pool: pool}
 	_ = nc.Close()
-	for _, size := range []int{10, smallFrame} {
+	for _, size := range []int{10, SmallFrame} {
 		if err := o.write(frameOf(pool, 1, size)); err == nil {
 			t.Errorf("a frame of %d bytes was written to a closed connection", size)
 		}

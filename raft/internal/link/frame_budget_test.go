@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"testing"
@@ -9,11 +9,11 @@ import (
 )
 
 // beginFrame sends the header of a request, and no more.
-func (c *testEndpoint) beginFrame(t *testing.T, size int) *conn {
+func (c *testEndpoint) beginFrame(t *testing.T, size int) *Conn {
 	t.Helper()
 	stranger := c.connect(t)
-	header := make([]byte, frameHeaderLen)
-	putFrameHeader(header, frameCall, 1, size-frameHeaderLen)
+	header := make([]byte, FrameHeaderLen)
+	PutFrameHeader(header, FrameCall, 1, size-FrameHeaderLen)
 	if _, err := stranger.nc.Write(header); err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestUnfinishedFramesShareALimit(t *testing.T) {
 				t.Errorf("of %d frames %d are read and %d wait", i+1, held, waiting)
 			}
 		}
-		if _, err := c.connect(t).roundTrip(frameAppend, make([]byte, firstRead/2)); err != nil {
+		if _, err := c.connect(t).RoundTrip(FrameAppend, make([]byte, FirstRead/2)); err != nil {
 			t.Errorf("a smaller request beside them: %v", err)
 		}
 	})
@@ -60,10 +60,10 @@ func TestLateFramesMakeRoom(t *testing.T) {
 			t.Errorf("%d frames hold memory while nobody waits", held)
 		}
 		began, node := time.Now(), c.connect(t)
-		if err := node.write(frameCall, 1, make([]byte, size/2), nil); err != nil {
+		if err := node.write(FrameCall, 1, make([]byte, size/2), nil); err != nil {
 			t.Fatal(err)
 		}
-		_, _ = node.answer(frameCall)
+		_, _ = node.answer(FrameCall)
 		if _, err := late.nc.Read(make([]byte, 1)); err == nil || time.Since(began) > pressedGrace {
 			t.Errorf("the unfinished frame ended after %v: %v", time.Since(began), err)
 		}

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"cmp"
@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// largeMemory bounds the requests of more than firstRead bytes that all connections are reading or
+	// largeMemory bounds the requests of more than FirstRead bytes that all connections are reading or
 	// have not answered yet. Smaller ones have their own budget, so these cannot hold up replication.
-	largeMemory = maxFrame
+	largeMemory = MaxFrame
 	// While another request waits for memory, a frame must arrive within pressedGrace, and one more
 	// second for each pressedRate bytes. Otherwise its connection ends.
 	pressedGrace = time.Second
@@ -30,7 +30,7 @@ func newFrameBudgets() frameBudgets {
 }
 
 func (b frameBudgets) of(bytes int64) *frameBudget {
-	if bytes <= firstRead {
+	if bytes <= FirstRead {
 		return b.common
 	}
 	return b.large

@@ -1,4 +1,4 @@
-package raft
+package directory
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 // written, and then sends it to its peers. So a directory whose own stamp does not cover the one that a
 // peer remembers has forgotten some writes (docs/internals/adr/0037-directories.md).
 type stamp struct {
-	id directoryID // 0: there is no stamp
+	id ID // 0: there is no stamp
 	// run is a random number that changes with a start of the node, and base is the count before that
 	// start. They tell a directory from its image after both have counted on.
 	run, base uint64
@@ -66,7 +66,7 @@ func (s stamp) lastConfirmed() stamp {
 
 // restarted returns the stamp with which a directory starts. A run that no peer has seen goes on.
 // Otherwise an image could overtake its original by restarts alone.
-func (s stamp) restarted(id directoryID, run uint64) stamp {
+func (s stamp) restarted(id ID, run uint64) stamp {
 	switch {
 	case s.id != id:
 		return stamp{id: id, run: run, count: 1}
@@ -89,7 +89,7 @@ func (s *stamp) fields(f *wire.Fields) {
 // stamps are a node's own stamp, and the latest ones that it knows of the other nodes.
 type stamps struct {
 	own   stamp
-	known map[clusterNode]stamp
+	known map[Node]stamp
 }
 
 const (
@@ -105,14 +105,14 @@ const (
 func (s *stamps) Fields(f *wire.Fields) {
 	f.Version(stampsVersion)
 	s.own.fields(f)
-	wire.Map(f, &s.known, leastStampLen, clusterNode.compare, func(n *clusterNode, one *stamp) {
+	wire.Map(f, &s.known, leastStampLen, Node.compare, func(n *Node, one *stamp) {
 		n.fields(f)
 		one.fields(f)
 	})
 }
 
 // of returns the stamp of any node. self is the node that has these stamps.
-func (s *stamps) of(n, self clusterNode) stamp {
+func (s *stamps) of(n, self Node) stamp {
 	if n == self {
 		return s.own
 	}
@@ -147,7 +147,7 @@ func (p pasts) Fields(f *wire.Fields) {
 }
 
 // isCurrent reports whether a node's stamp belongs to a directory that has not been replaced.
-func (r *roster) isCurrent(n clusterNode, s stamp) bool {
-	e, joined := r.joined[n]
-	return s.id != 0 && (!joined || e.id == s.id)
+func (r *Roster) isCurrent(n Node, s stamp) bool {
+	e, joined := r.Joined[n]
+	return s.id != 0 && (!joined || e.ID == s.id)
 }

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ import (
 
 // testEndpoint is node 1 on connections in memory. It echoes each request after a call of serve.
 type testEndpoint struct {
-	endpoint
+	Endpoint
 	frames frameBudgets
 	dialed chan net.Conn
 	serve  func()
@@ -32,12 +32,12 @@ func listenInBubble(t *testing.T) *testEndpoint {
 	c := &testEndpoint{
 		frames: newFrameBudgets(), dialed: make(chan net.Conn), serve: func() {}, done: t.Context().Done(),
 	}
-	c.endpoint = endpoint{
-		node: 1, cluster: func() string { return "" }, pool: &bytepool.Pool{}, logger: slog.New(slog.DiscardHandler),
-		encodeError: func(err error) []byte { return []byte(err.Error()) },
+	c.Endpoint = Endpoint{
+		Node: 1, Cluster: func() string { return "" }, Pool: &bytepool.Pool{}, Logger: slog.New(slog.DiscardHandler),
+		EncodeError: func(err error) []byte { return []byte(err.Error()) },
 	}
 	var listening sync.WaitGroup
-	listening.Go(func() { c.accept(t.Context(), c, c.frames, func(in *accepted) handler { return echo{in, c} }) })
+	listening.Go(func() { c.accept(t.Context(), c, c.frames, func(in *Inbound) Handler { return echo{in, c} }) })
 	t.Cleanup(listening.Wait)
 	return c
 }
@@ -55,17 +55,17 @@ func (*testEndpoint) Close() error   { return nil }
 func (*testEndpoint) Addr() net.Addr { return &net.TCPAddr{} }
 
 type echo struct {
-	in *accepted
+	in *Inbound
 	at *testEndpoint
 }
 
-func (echo) open() error  { return nil }
-func (echo) check() error { return nil }
-func (echo) end()         {}
+func (echo) Open() error  { return nil }
+func (echo) Check() error { return nil }
+func (echo) End()         {}
 
-func (e echo) handle(_ context.Context, f frame) {
+func (e echo) Handle(_ context.Context, f Frame) {
 	e.at.serve()
-	e.in.respond(f, f.body[:min(len(f.body), 1)], nil)
+	e.in.Respond(f, f.Body[:min(len(f.Body), 1)], nil)
 }
 
 func (c *testEndpoint) dialSilently(t *testing.T) net.Conn {
@@ -76,26 +76,26 @@ func (c *testEndpoint) dialSilently(t *testing.T) net.Conn {
 }
 
 // connect returns a connection that says that it comes from node 2.
-func (c *testEndpoint) connect(t *testing.T) *conn {
+func (c *testEndpoint) connect(t *testing.T) *Conn {
 	t.Helper()
 	stranger := plainConn(c.dialSilently(t))
-	if _, err := stranger.greet(hello{from: 2, to: 1, incarnation: anonymous}); err != nil {
+	if _, err := stranger.Greet(Hello{From: 2, To: 1, Incarnation: Anonymous}); err != nil {
 		t.Fatal(err)
 	}
 	return stranger
 }
 
 // plainConn returns a connection whose errors are only text.
-func plainConn(nc net.Conn) *conn {
-	return newConn(nc, &bytepool.Pool{}, func(body []byte) error { return errors.New(string(body)) })
+func plainConn(nc net.Conn) *Conn {
+	return NewConn(nc, &bytepool.Pool{}, func(body []byte) error { return errors.New(string(body)) })
 }
 
 // What a caller begins, it must finish.
 func TestUnfinishedFramesEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := listenInBubble(t)
-		long := make([]byte, frameHeaderLen)
-		putFrameHeader(long, frameAppend, 1, 64<<20)
+		long := make([]byte, FrameHeaderLen)
+		PutFrameHeader(long, FrameAppend, 1, 64<<20)
 		for name, test := range map[string]struct {
 			named bool
 			sent  []byte
@@ -136,7 +136,7 @@ func TestSilentCallersMakeRoom(t *testing.T) {
 		for range 3 * maxNewcomers {
 			c.dialSilently(t)
 		}
-		h := &c.endpoint
+		h := &c.Endpoint
 		synctest.Wait()
 		h.newcomers.mu.Lock()
 		unnamed, total := len(h.newcomers.unnamed), h.newcomers.total
@@ -158,11 +158,11 @@ func TestSilentCallersMakeRoom(t *testing.T) {
 }
 
 func TestLongHelloTakesNoMemory(t *testing.T) {
-	b := encodeFrame(frameHello, 0, nil)
-	binary.BigEndian.PutUint32(b, firstRead)
+	b := encodeFrame(FrameHello, 0, nil)
+	binary.BigEndian.PutUint32(b, FirstRead)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	if _, err := readFrame(bytes.NewReader(b), &bytepool.Pool{}, maxHello); !errors.Is(err, errFrame) {
+	if _, err := ReadFrame(bytes.NewReader(b), &bytepool.Pool{}, maxHello); !errors.Is(err, ErrMalformed) {
 		t.Errorf("read %v", err)
 	}
 	runtime.ReadMemStats(&after)
@@ -173,20 +173,20 @@ func TestLongHelloTakesNoMemory(t *testing.T) {
 
 func TestComplaintsAreLimited(t *testing.T) {
 	var logged bytes.Buffer
-	c := &endpoint{logger: slog.New(slog.NewTextHandler(&logged, nil))}
+	c := &Endpoint{Logger: slog.New(slog.NewTextHandler(&logged, nil))}
 	now := time.Unix(1e9, 0)
 	for i := range 100 {
 		for port := range 3 {
 			err := &net.OpError{Op: "read", Net: "tcp", Addr: &net.TCPAddr{Port: port}, Err: errors.New("reset")}
-			c.warnConn(now.Add(time.Duration(i)*time.Second), "ended", "host", err)
+			c.Warn(now.Add(time.Duration(i)*time.Second), "ended", "host", err)
 		}
-		c.warnConn(now, "ended", "other", errors.New("reset"))
+		c.Warn(now, "ended", "other", errors.New("reset"))
 	}
 	if lines := strings.Count(logged.String(), "\n"); lines != 3 || !strings.Contains(logged.String(), "times=180") {
 		t.Errorf("%d lines:\n%s", lines, logged.String())
 	}
 	for i := range 10 * throttle.MaxProblems {
-		c.warnConn(now, "ended", "host", errors.New(strings.Repeat("x", i)))
+		c.Warn(now, "ended", "host", errors.New(strings.Repeat("x", i)))
 	}
 	if lines := strings.Count(logged.String(), "\n"); lines > 3+throttle.MaxProblems {
 		t.Errorf("%d problems were logged", lines)

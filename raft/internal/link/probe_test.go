@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"errors"
@@ -10,11 +10,11 @@ import (
 )
 
 // probedConn returns a connection with its probe, and the other end, which answers nothing.
-func probedConn() (*conn, net.Conn) {
+func probedConn() (*Conn, net.Conn) {
 	near, far := net.Pipe()
 	c := plainConn(near)
-	go c.readResponses()
-	go c.probe()
+	go c.ReadResponses()
+	go c.Probe()
 	go func() { _, _ = io.Copy(io.Discard, far) }()
 	return c, far
 }
@@ -24,15 +24,15 @@ func TestBusyConnectionOutlastsItsProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, far := probedConn()
 		defer far.Close()
-		other := make([]byte, frameHeaderLen)
-		putFrameHeader(other, frameAppend|frameResponse, 1<<40, 0)
+		other := make([]byte, FrameHeaderLen)
+		PutFrameHeader(other, FrameAppend|FrameResponse, 1<<40, 0)
 		for range 10 {
-			time.Sleep(probeTimeout / 2)
+			time.Sleep(ProbeTimeout / 2)
 			if _, err := far.Write(other); err != nil {
 				t.Fatalf("the connection has ended although it has responses: %v", err)
 			}
 		}
-		if _, err := c.request(t.Context(), frameCall, nil, nil); !errors.Is(err, errUnreachable) {
+		if _, err := c.Request(t.Context(), FrameCall, nil, nil); !errors.Is(err, ErrUnreachable) {
 			t.Errorf("a request without any response ends with %v", err)
 		}
 	})
@@ -45,8 +45,8 @@ func TestProbeWaitsBehindALargeRequest(t *testing.T) {
 		defer far.Close()
 		const seconds = 30
 		began := time.Now()
-		_, err := c.request(t.Context(), frameCall, make([]byte, seconds*frameRate), nil)
-		if waited := time.Since(began); !errors.Is(err, errUnreachable) || waited < seconds*time.Second {
+		_, err := c.Request(t.Context(), FrameCall, make([]byte, seconds*frameRate), nil)
+		if waited := time.Since(began); !errors.Is(err, ErrUnreachable) || waited < seconds*time.Second {
 			t.Errorf("after %v: %v", waited, err)
 		}
 	})

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"sync"
@@ -17,13 +17,13 @@ func TestCallsDoNotWaitForEachOther(t *testing.T) {
 			<-release
 		}
 		caller := c.connect(t)
-		go caller.readResponses()
+		go caller.ReadResponses()
 		const calls = 3 * maxIdleHandlers
 		for round := range 2 { // the second finds waiting goroutines
 			var callers sync.WaitGroup
 			for i := range byte(calls) {
 				callers.Go(func() {
-					got, err := caller.request(t.Context(), frameCall, []byte{i}, nil)
+					got, err := caller.Request(t.Context(), FrameCall, []byte{i}, nil)
 					if err != nil || len(got) != 1 || got[0] != i {
 						t.Errorf("call %d: %v, %v", i, got, err)
 					}
@@ -44,7 +44,7 @@ func TestCallsDoNotWaitForEachOther(t *testing.T) {
 
 func TestFewGoroutinesWaitForCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := &accepted{calls: make(chan frame)}
+		in := &Inbound{calls: make(chan Frame)}
 		var ended atomic.Int32
 		for range maxIdleHandlers + 1 {
 			go func() {

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"net"
@@ -8,7 +8,7 @@ import (
 
 const (
 	// maxInbound bounds the connections from other nodes, and maxPerAddress those from one address.
-	// A node needs linkClasses of them.
+	// A node needs Classes of them.
 	maxInbound    = 4096
 	maxPerAddress = 1024
 	// maxNewcomers bounds the connections whose callers have not said yet which node they are, and

@@ -1,4 +1,4 @@
-package raft
+package directory
 
 // This file has what serves only to talk to nodes of release 0.5.
 

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"bufio"
@@ -12,26 +12,26 @@ import (
 const ownMemory = 64 << 10
 
 // read reads a request that has begun. After an error the connection must end.
-func (in *accepted) read(ctx context.Context, r *bufio.Reader) (frame, error) {
-	late := r.Buffered() < frameHeaderLen
+func (in *Inbound) read(ctx context.Context, r *bufio.Reader) (Frame, error) {
+	late := r.Buffered() < FrameHeaderLen
 	if late {
 		if err := in.nc.SetReadDeadline(time.Now().Add(frameTimeout)); err != nil {
-			return frame{}, err
+			return Frame{}, err
 		}
 	}
-	header, err := r.Peek(frameHeaderLen)
+	header, err := r.Peek(FrameHeaderLen)
 	if err != nil {
-		return frame{}, err
+		return Frame{}, err
 	}
 	size := int64(binary.BigEndian.Uint32(header)) + 4
 	held, err := in.reserve(ctx, min(max(size, smallRequest), inboundMemory))
 	if err != nil {
-		return frame{}, err
+		return Frame{}, err
 	}
 	f, err := in.readWhole(r, size, late || int64(r.Buffered()) < size)
 	if err != nil {
 		in.release(held)
-		return frame{}, err
+		return Frame{}, err
 	}
 	f.cost, f.reservation = held.cost, held.reservation
 	if f.reservation != nil {
@@ -41,13 +41,13 @@ func (in *accepted) read(ctx context.Context, r *bufio.Reader) (frame, error) {
 }
 
 // readWhole reads a frame of size bytes. late says that the read needs a deadline.
-func (in *accepted) readWhole(r *bufio.Reader, size int64, late bool) (frame, error) {
+func (in *Inbound) readWhole(r *bufio.Reader, size int64, late bool) (Frame, error) {
 	if late {
 		if err := in.nc.SetReadDeadline(time.Now().Add(frameTimeout + time.Duration(size/frameRate)*time.Second)); err != nil {
-			return frame{}, err
+			return Frame{}, err
 		}
 	}
-	f, err := readFrame(r, in.endpoint.pool, maxFrame)
+	f, err := ReadFrame(r, in.endpoint.Pool, MaxFrame)
 	if err == nil && late {
 		err = in.nc.SetReadDeadline(time.Time{})
 	}
@@ -56,20 +56,20 @@ func (in *accepted) readWhole(r *bufio.Reader, size int64, late bool) (frame, er
 
 // reserve waits until the connection and the node have memory for a request. The result has only a
 // cost and a reservation.
-func (in *accepted) reserve(ctx context.Context, cost int64) (held frame, err error) {
+func (in *Inbound) reserve(ctx context.Context, cost int64) (held Frame, err error) {
 	if err := in.memory.Acquire(ctx, cost); err != nil {
-		return frame{}, err
+		return Frame{}, err
 	}
 	if in.own.Load()+cost <= ownMemory { // only this goroutine adds
 		in.own.Add(cost)
-		return frame{cost: cost}, nil
+		return Frame{cost: cost}, nil
 	}
 	reservation, err := in.frames.of(cost).acquire(ctx, cost, in.nc)
-	return frame{cost: cost, reservation: reservation}, err
+	return Frame{cost: cost, reservation: reservation}, err
 }
 
 // release undoes reserve.
-func (in *accepted) release(f frame) {
+func (in *Inbound) release(f Frame) {
 	in.memory.Release(f.cost)
 	if f.reservation != nil {
 		f.reservation.release()

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"net"
@@ -28,8 +28,8 @@ type outbox struct {
 }
 
 const (
-	// smallFrame is the largest frame that is copied to leave with others.
-	smallFrame = 16 << 10
+	// SmallFrame is the largest frame that is copied to leave with others.
+	SmallFrame = 16 << 10
 	// waitingMost bounds the frames that leave together.
 	waitingMost = 64 << 10
 )
@@ -38,7 +38,7 @@ const (
 // may belong to the frames of other goroutines, and nil does not mean that the frame has left. After
 // an error the connection must be closed.
 func (o *outbox) write(frame []byte) error {
-	if len(frame) > smallFrame {
+	if len(frame) > SmallFrame {
 		return o.writeNow(frame, nil)
 	}
 	o.mu.Lock()

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"bufio"
@@ -17,10 +17,10 @@ import (
 // Each connection of a link has a class, so that votes, heartbeats and small appends never wait
 // behind a large append.
 const (
-	classControl = 0 // heartbeats and votes
-	classData    = 1 // small appends; calls use this class and all later ones
-	classBulk    = 2 // the first of the classes for large appends and positions
-	linkClasses  = 4
+	ClassControl = 0 // heartbeats and votes
+	ClassData    = 1 // small appends; calls use this class and all later ones
+	ClassBulk    = 2 // the first of the classes for large appends and positions
+	Classes      = 4
 )
 
 const (
@@ -33,15 +33,15 @@ const (
 	copyBelow = 32 << 10
 	// copyEncrypted is the same limit for connections with TLS, which have no sendfile. A frame with
 	// more records than that is sent in parts.
-	copyEncrypted = firstRead - 64<<10
+	copyEncrypted = FirstRead - 64<<10
 )
 
-// conn is one outgoing connection. Any number of goroutines send requests, and one reads the
+// Conn is one outgoing connection. Any number of goroutines send requests, and one reads the
 // responses.
-type conn struct {
+type Conn struct {
 	nc          net.Conn
 	pool        *bytepool.Pool
-	decodeError func(body []byte) error // see endpoint
+	decodeError func(body []byte) error // see Endpoint
 	out         outbox
 	inline      int64 // copyBelow or copyEncrypted
 
@@ -52,53 +52,53 @@ type conn struct {
 	mu sync.Mutex
 	// pending has the requests without a response, by id; nil after the connection broke. Only the
 	// goroutine that removes a channel may send on it or close it, so it gets one frame at most.
-	pending map[uint64]chan frame
+	pending map[uint64]chan Frame
 	nextID  uint64
 	done    chan struct{} // closed when the connection broke
 }
 
-// newConn returns a connection that has sent nothing yet.
-func newConn(nc net.Conn, pool *bytepool.Pool, decodeError func(body []byte) error) *conn {
+// NewConn returns a connection that has sent nothing yet.
+func NewConn(nc net.Conn, pool *bytepool.Pool, decodeError func(body []byte) error) *Conn {
 	inline := int64(copyBelow)
 	if _, ok := nc.(syscall.Conn); !ok {
 		inline = copyEncrypted
 	}
-	return &conn{
+	return &Conn{
 		nc: nc, pool: pool, decodeError: decodeError, out: outbox{nc: nc, pool: pool}, inline: inline,
-		pending: map[uint64]chan frame{}, done: make(chan struct{}),
+		pending: map[uint64]chan Frame{}, done: make(chan struct{}),
 	}
 }
 
-// readResponses distributes responses until the connection breaks.
-func (c *conn) readResponses() {
+// ReadResponses distributes responses until the connection breaks.
+func (c *Conn) ReadResponses() {
 	r := bufio.NewReaderSize(c.nc, 64<<10)
 	for {
-		f, err := readFrame(r, c.pool, maxFrame)
+		f, err := ReadFrame(r, c.pool, MaxFrame)
 		if err != nil {
 			break
 		}
 		c.responses.Add(1)
 		c.mu.Lock()
-		ch := c.pending[f.id]
-		delete(c.pending, f.id)
+		ch := c.pending[f.ID]
+		delete(c.pending, f.ID)
 		c.mu.Unlock()
 		if ch == nil {
-			c.pool.Put(f.body)
+			c.pool.Put(f.Body)
 			continue
 		}
 		ch <- f
 	}
-	c.close()
+	c.Close()
 }
 
-// free returns the body of a response to the pool.
-func (c *conn) free(body []byte) { c.pool.Put(body) }
+// Free returns the body of a response to the pool.
+func (c *Conn) Free(body []byte) { c.pool.Put(body) }
 
-// responseCount returns how many frames the connection has read.
-func (c *conn) responseCount() uint64 { return c.responses.Load() }
+// ResponseCount returns how many frames the connection has read.
+func (c *Conn) ResponseCount() uint64 { return c.responses.Load() }
 
-// close closes the connection, and fails its requests. It may be called again.
-func (c *conn) close() {
+// Close closes the connection, and fails its requests. It may be called again.
+func (c *Conn) Close() {
 	c.mu.Lock()
 	waiting := c.pending
 	c.pending = nil
@@ -113,17 +113,17 @@ func (c *conn) close() {
 	}
 }
 
-// request sends a frame of body followed by records, and returns the body of the response. The
-// caller returns that to the pool. If the connection breaks, the error is errUnreachable.
-func (c *conn) request(ctx context.Context, typ frameType, body []byte, records *log.Slice) ([]byte, error) {
-	ch, reused := c.channels.Get().(chan frame)
+// Request sends a frame of body followed by records, and returns the body of the response. The
+// caller returns that to the pool. If the connection breaks, the error is ErrUnreachable.
+func (c *Conn) Request(ctx context.Context, typ Type, body []byte, records *log.Slice) ([]byte, error) {
+	ch, reused := c.channels.Get().(chan Frame)
 	if !reused {
-		ch = make(chan frame, 1)
+		ch = make(chan Frame, 1)
 	}
 	c.mu.Lock()
 	if c.pending == nil {
 		c.mu.Unlock()
-		return nil, errUnreachable
+		return nil, ErrUnreachable
 	}
 	c.nextID++
 	id := c.nextID
@@ -136,13 +136,13 @@ func (c *conn) request(ctx context.Context, typ frameType, body []byte, records 
 	c.unanswered.Add(size)
 	defer c.unanswered.Add(-size)
 	if err := c.write(typ, id, body, records); err != nil {
-		c.close()
-		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
+		c.Close()
+		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	select {
 	case f, answered := <-ch:
 		if !answered {
-			return nil, errUnreachable
+			return nil, ErrUnreachable
 		}
 		c.channels.Put(ch)
 		return c.responseBody(f, typ)
@@ -154,8 +154,8 @@ func (c *conn) request(ctx context.Context, typ frameType, body []byte, records 
 	}
 }
 
-func (c *conn) write(typ frameType, id uint64, body []byte, records *log.Slice) error {
-	size := frameHeaderLen + len(body)
+func (c *Conn) write(typ Type, id uint64, body []byte, records *log.Slice) error {
+	size := FrameHeaderLen + len(body)
 	var tail int64
 	if records != nil {
 		tail = records.Bytes
@@ -166,8 +166,8 @@ func (c *conn) write(typ frameType, id uint64, body []byte, records *log.Slice) 
 		room += int(tail)
 	}
 	buf := c.pool.Get(room)
-	putFrameHeader(buf, typ, id, len(body)+int(tail))
-	copy(buf[frameHeaderLen:], body)
+	PutFrameHeader(buf, typ, id, len(body)+int(tail))
+	copy(buf[FrameHeaderLen:], body)
 	buf = buf[:size]
 	if inline {
 		var err error
@@ -182,22 +182,22 @@ func (c *conn) write(typ frameType, id uint64, body []byte, records *log.Slice) 
 	return c.out.write(buf)
 }
 
-func (c *conn) responseBody(f frame, request frameType) ([]byte, error) {
+func (c *Conn) responseBody(f Frame, request Type) ([]byte, error) {
 	switch {
-	case f.typ == request|frameResponse:
-		return f.body, nil
-	case f.typ == frameError && len(f.body) > 0:
-		return nil, c.decodeError(f.body)
+	case f.Type == request|FrameResponse:
+		return f.Body, nil
+	case f.Type == frameError && len(f.Body) > 0:
+		return nil, c.decodeError(f.Body)
 	}
-	return nil, fmt.Errorf("%w: response of type %#x", errFrame, f.typ)
+	return nil, fmt.Errorf("%w: response of type %#x", ErrMalformed, f.Type)
 }
 
 // maxFirstAnswer bounds what a node that was only just dialled can make this one read: its hello,
 // its answer to a request to join, or the plan of a recovery, which can name all partitions.
 const maxFirstAnswer = 32 << 20
 
-// roundTrip sends a frame of the greeting, and reads its response.
-func (c *conn) roundTrip(typ frameType, body []byte) ([]byte, error) {
+// RoundTrip sends a frame of the greeting, and reads its response.
+func (c *Conn) RoundTrip(typ Type, body []byte) ([]byte, error) {
 	if err := c.write(typ, 0, body, nil); err != nil {
 		return nil, err
 	}
@@ -205,9 +205,9 @@ func (c *conn) roundTrip(typ frameType, body []byte) ([]byte, error) {
 }
 
 // answer reads the next frame as the response to a request. It is for connections without
-// readResponses.
-func (c *conn) answer(request frameType) ([]byte, error) {
-	f, err := readFrame(c.nc, c.pool, maxFirstAnswer)
+// ReadResponses.
+func (c *Conn) answer(request Type) ([]byte, error) {
+	f, err := ReadFrame(c.nc, c.pool, maxFirstAnswer)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"context"
@@ -9,29 +9,29 @@ import (
 const maxIdleHandlers = 8
 
 // startCall passes a call to a waiting goroutine, or else to a new one.
-func (in *accepted) startCall(ctx context.Context, f frame) {
+func (in *Inbound) startCall(ctx context.Context, f Frame) {
 	select {
 	case in.calls <- f:
 	default:
 		in.handlers.Go(func() {
 			for ok := true; ok; f, ok = in.nextCall(ctx) {
-				in.handler.handle(ctx, f)
-				f.body = nil // it must not stay in memory during the wait
+				in.handler.Handle(ctx, f)
+				f.Body = nil // it must not stay in memory during the wait
 			}
 		})
 	}
 }
 
 // nextCall waits for a call. It returns false if enough goroutines wait already, or ctx ends.
-func (in *accepted) nextCall(ctx context.Context) (frame, bool) {
+func (in *Inbound) nextCall(ctx context.Context) (Frame, bool) {
 	defer in.idle.Add(-1)
 	if in.idle.Add(1) > maxIdleHandlers {
-		return frame{}, false
+		return Frame{}, false
 	}
 	select {
 	case f := <-in.calls:
 		return f, true
 	case <-ctx.Done():
-		return frame{}, false
+		return Frame{}, false
 	}
 }

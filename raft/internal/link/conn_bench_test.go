@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"crypto/ecdsa"
@@ -61,7 +61,7 @@ func BenchmarkShip(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
 					records := &log.Slice{Bytes: size, Ranges: []log.Range{{File: file, Len: size}}}
-					if err := c.write(frameAppend, 1, header, records); err != nil {
+					if err := c.write(FrameAppend, 1, header, records); err != nil {
 						b.Fatal(err)
 					}
 				}
