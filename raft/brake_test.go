@@ -13,6 +13,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/log/vfs"
+	"balsa/raft/internal/library"
 )
 
 // mostFailures is more failures than a brake lets pass in a second.
@@ -134,7 +135,7 @@ func TestMissingSnapshotsAreBraked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := newBubbleCluster(t, 1, everyAppend, Timing{})
 		defer c.stop()
-		snaps := *libraryField[hraft.SnapshotStore](c.leader().group.raft, "snapshots")
+		snaps := *library.Field[hraft.SnapshotStore](c.leader().group.raft, "snapshots")
 		for name, call := range map[string]func(){
 			"List": func() { _, _ = snaps.List() },
 			"Open": func() { _, _, _ = snaps.Open("missing") },

@@ -1,4 +1,4 @@
-// Package raft replicates logs. It is the only package that imports hashicorp/raft, under the name
+// Package raft replicates logs. Only it and internal/library import hashicorp/raft, under the name
 // hraft.
 //
 // A Host runs all Raft groups of a node. They share connections to other nodes and a file of terms

@@ -12,6 +12,7 @@ import (
 	"balsa/internal/invariant"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/raft/internal/library"
 )
 
 // entryStore is the hraft.LogStore of a partition. It works directly on the partition's log, so
@@ -60,7 +61,7 @@ type entryStore struct {
 // FirstIndex returns the first index in the log. For an empty log it is the last index plus one, or
 // 0 if there never was an entry.
 func (s *entryStore) FirstIndex() (uint64, error) {
-	endGauge()
+	library.EndGauge()
 	if s.plog.LastIndex() == 0 {
 		return 0, nil
 	}

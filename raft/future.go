@@ -2,30 +2,18 @@ package raft
 
 import (
 	"context"
-	"reflect"
 
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/raft/internal/library"
 )
 
 // endWithLibrary makes f fail with ErrRaftShutdown once the library has stopped. Call it before
 // anybody waits for f. The library never answers the requests that are in its channels at a
-// shutdown. Its futures have a field for this case, but it sets that only in those for its own use.
+// shutdown.
 func (g *Group) endWithLibrary(f hraft.Future) hraft.Future {
-	if field := shutdownChannel(f); field.CanSet() {
-		field.Set(reflect.ValueOf(g.stopped))
-	}
+	library.EndWith(f, g.stopped)
 	return f
-}
-
-// shutdownChannel returns the exported field ShutdownCh of a future, whose type is not exported.
-// The result is the zero Value for a future that has failed at once.
-func shutdownChannel(f hraft.Future) reflect.Value {
-	v := reflect.Indirect(reflect.ValueOf(f))
-	// FieldByName allocates if it searches embedded structs.
-	for v.NumField() > 0 && v.Field(0).Kind() == reflect.Struct {
-		v = v.Field(0)
-	}
-	return v.FieldByName("ShutdownCh")
 }
 
 // stopLibrary shuts the library down, waits for its goroutines, and then ends its futures.

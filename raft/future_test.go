@@ -9,6 +9,7 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
+	"balsa/raft/internal/library"
 )
 
 // The library forgets the requests that wait in its channels when it is shut down. The bubble also
@@ -43,7 +44,7 @@ func TestEveryKindOfFutureCanBeEnded(t *testing.T) {
 		for _, f := range []interface{ Error() error }{
 			r.Barrier(0), r.AddNonvoter("2", "2", 0, 0), r.LeadershipTransferToServer("3", "3"),
 		} {
-			if !shutdownChannel(f).CanSet() {
+			if !library.EndWith(f, c.leader().group.stopped) {
 				t.Errorf("%T has no ShutdownCh that can be set", f)
 			}
 		}

@@ -7,12 +7,9 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
-	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/bytepool"
 	"balsa/internal/histogram"
@@ -20,6 +17,7 @@ import (
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/raft/internal/directory"
+	"balsa/raft/internal/library"
 	"balsa/raft/internal/link"
 )
 
@@ -107,7 +105,7 @@ type Host struct {
 
 // NewHost opens the node's store of terms and votes, and starts to listen. Close releases both.
 func NewHost(c HostConfig) (*Host, error) {
-	if err := checkLibrary(reflect.TypeFor[hraft.Raft]()); err != nil {
+	if err := library.Check(); err != nil {
 		return nil, err
 	}
 	stable, err := loadStableDB(filepath.Join(c.Dir, StableFile), c.Used, c.Logger)

@@ -3,10 +3,10 @@ package raft
 import (
 	"cmp"
 	"context"
-	"strconv"
 	"time"
 
 	"balsa/internal/wire"
+	"balsa/raft/internal/library"
 )
 
 // preVoteService answers a preVoteRequest with a preVoteResponse.
@@ -68,16 +68,8 @@ func (g *Group) logEnd() logEnd {
 		index, epoch := g.plog.LastEntry()
 		return logEnd{term: uint64(epoch), index: uint64(index)}
 	}
-	stats := g.raft.Stats() // slow, but no other method has the term
-	number := func(name string) uint64 {
-		n, _ := strconv.ParseUint(stats[name], 10, 64) // the library has formatted it
-		return n
-	}
-	entry := logEnd{term: number("last_log_term"), index: number("last_log_index")}
-	if index := number("last_snapshot_index"); index > entry.index {
-		return logEnd{term: number("last_snapshot_term"), index: index}
-	}
-	return entry
+	index, term := library.LastEntry(g.raft)
+	return logEnd{term: term, index: index}
 }
 
 func (g *Group) preVoteResponse() preVoteResponse {

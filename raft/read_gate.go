@@ -10,7 +10,7 @@ import (
 //
 // A leader's library reads the oldest entry every ten seconds, in a goroutine that its Shutdown does
 // not wait for (log.go, emitLogStoreMetrics). That read would keep a file open after the node has
-// stopped. endGauge ends that goroutine, but not in the metadata group, nor with every version of the library.
+// stopped. library.EndGauge ends that goroutine, but not in the metadata group.
 type readGate struct {
 	mu     sync.Mutex
 	closed bool

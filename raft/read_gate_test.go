@@ -9,6 +9,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/log/vfs"
+	"balsa/raft/internal/library"
 )
 
 // leaderOfALongLog returns a leader that has to read its oldest entry from the disk, and that disk.
@@ -37,8 +38,8 @@ func TestCloseWaitsForTheLibrarysRead(t *testing.T) {
 			}
 			return vfs.Verdict{}
 		})
-		logs := *libraryField[hraft.LogStore](g.raft, "logs")
-		go func() { _ = logs.GetLog(1, new(hraft.Log)) }() // as the gauge does, where endGauge has not ended it
+		logs := *library.Field[hraft.LogStore](g.raft, "logs")
+		go func() { _ = logs.GetLog(1, new(hraft.Log)) }() // as the gauge does, in the metadata group
 		synctest.Wait()
 		if !began.Swap(true) {
 			t.Fatal("the oldest entry is not read from the disk")
@@ -62,7 +63,7 @@ func TestLibraryCannotReadAfterClose(t *testing.T) {
 			t.Fatal(err)
 		}
 		disk.Reset(nil)
-		logs := *libraryField[hraft.LogStore](g.raft, "logs")
+		logs := *library.Field[hraft.LogStore](g.raft, "logs")
 		err := logs.GetLog(1, new(hraft.Log))
 		if reads := disk.Count(vfs.OpRead).Ops; err == nil || reads > 0 {
 			t.Errorf("GetLog read the disk %d times and returned %v, want no read and an error", reads, err)

@@ -3,21 +3,22 @@ package raft
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"runtime"
 	"slices"
 	"sync"
 
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/raft/internal/library"
 )
 
-// errNotFound has the text that hashicorp/raft compares with.
-var errNotFound = errors.New("not found")
+var errNotFound = library.ErrNotFound
 
 var (
-	lastVoteTerm = []byte("LastVoteTerm") // hashicorp/raft's keys
-	lastVoteCand = []byte("LastVoteCand")
+	currentTerm  = []byte(library.CurrentTermKey)
+	lastVoteTerm = []byte(library.LastVoteTermKey)
+	lastVoteCand = []byte(library.LastVoteCandidateKey)
 )
 
 // stableBatch is the changes of one transaction.

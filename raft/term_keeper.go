@@ -12,8 +12,6 @@ import (
 	"balsa/log"
 )
 
-var currentTerm = []byte("CurrentTerm") // the key is hashicorp/raft's
-
 // termRetry is the pause between two attempts to store a term.
 const termRetry = 500 * time.Millisecond
 

@@ -31,7 +31,7 @@ var only = []struct {
 }{
 	{
 		"github.com/hashicorp/raft",
-		[]string{"raft"},
+		[]string{"raft", "raft/internal/library"},
 		"the library is an implementation detail of package raft",
 	},
 	{

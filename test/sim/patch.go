@@ -82,8 +82,12 @@ func (p *patch) apply(root, scratch string) (map[string]string, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+	paths := map[string]string{}
 	for _, file := range p.files {
-		source, err := os.ReadFile(filepath.Join(root, file))
+		if paths[file], err = locate(root, scratch, file); err != nil {
+			return nil, err
+		}
+		source, err := os.ReadFile(paths[file])
 		copied := filepath.Join(dir, file)
 		err = errors.Join(err, os.MkdirAll(filepath.Dir(copied), 0o700), os.WriteFile(copied, source, 0o600))
 		if err != nil {
@@ -99,7 +103,7 @@ func (p *patch) apply(root, scratch string) (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		changed[filepath.Join(root, file)] = string(content)
+		changed[paths[file]] = string(content)
 	}
 	return changed, nil
 }

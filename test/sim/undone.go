@@ -152,11 +152,15 @@ func (s *session) runTest(ctx context.Context, test namedTest, changed map[strin
 	if err != nil {
 		return "", err
 	}
+	library, err := s.libraryFlags(dir, changed)
+	if err != nil {
+		return "", err
+	}
 	cmd := exec.CommandContext(ctx, "go", "test", "-v", "-count=1", "-failfast", "-vet=off", "-tags=e2e",
 		"-timeout=2m", "-run=^"+test.name+"$", test.pkg)
 	cmd.Dir = s.root
 	// An end-to-end test must build its own binary, with the same overlay.
-	cmd.Env = append(cmd.Environ(), "BALSA_BINARY=", "GOFLAGS="+os.Getenv("GOFLAGS")+" '-overlay="+overlay+"'")
+	cmd.Env = append(cmd.Environ(), "BALSA_BINARY=", "GOFLAGS="+os.Getenv("GOFLAGS")+" '-overlay="+overlay+"'"+library)
 	out, err := cmd.CombinedOutput()
 	if !strings.Contains(string(out), "=== RUN   "+test.name+"\n") {
 		return "", fmt.Errorf("%s did not run:\n%s", test.name, out)

@@ -72,6 +72,21 @@ func TestChecksOfPatchesExist(t *testing.T) {
 	}
 }
 
+func TestEachRelianceOnTheLibraryIsListedAndHasAPatch(t *testing.T) {
+	const pkg = "./raft/internal/library"
+	root, patches := allPatches(t)
+	list := readFile(t, filepath.Join(root, "docs/internals/adr/0002-living-inside-hashicorp-raft.md"))
+	source := readFile(t, filepath.Join(root, pkg, "reliances_test.go"))
+	for _, match := range regexp.MustCompile(`(?m)^func (Test\w+)`).FindAllStringSubmatch(source, -1) {
+		breaks := func(p *patch) bool { return slices.Contains(p.tests, namedTest{pkg, match[1]}) }
+		if i := slices.IndexFunc(patches, breaks); i < 0 {
+			t.Errorf("no patch of the library makes %s fail", match[1])
+		} else if !strings.Contains(list, "`"+patches[i].name()+"`") {
+			t.Errorf("ADR 2 does not list %s", patches[i].name())
+		}
+	}
+}
+
 func TestEachPromiseHasAPlantedFault(t *testing.T) {
 	_, section, _ := strings.Cut(readFile(t, "../../docs/reliability.md"), "\n## Promises\n")
 	section, _, _ = strings.Cut(section, "\n## ")
