@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/platform"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/test/harness/amqpclient"
@@ -97,7 +99,7 @@ func TestRefusalAfterFullDiskSparesOtherMessages(t *testing.T) {
 		return true
 	}
 	results := n.queues.SendBlocking(t.Context(), "short", blocked, kgo.StringRecord("fits"), kgo.StringRecord("more"))
-	if results[0].Err != nil || !queueing.IsFull(results[1].Err) {
+	if results[0].Err != nil || !errors.Is(results[1].Err, kafkaerr.QueueFull) {
 		t.Errorf("got %v and %v, want only the second message refused", results[0].Err, results[1].Err)
 	}
 	n.wantBodies("short", "first", "fits")

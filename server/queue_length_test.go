@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/priority"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -88,7 +89,7 @@ func (n queueNode) rejectPublish() {
 	n.create(queue.Spec{Name: "refused", Configs: limit("0")})
 	n.create(queue.Spec{Name: "full", DeadLetters: "refused", Configs: limit("3")})
 	for i, r := range n.sendWith("full", "h", "aa", "bb", "c", "d") {
-		if full := i%2 == 1; queueing.IsFull(r.Err) != full || !full && r.Err != nil {
+		if full := i%2 == 1; errors.Is(r.Err, kafkaerr.QueueFull) != full || !full && r.Err != nil {
 			n.Errorf("message %d: %v", i, r.Err)
 		}
 	}
@@ -114,7 +115,7 @@ func (n queueNode) racingSenders() {
 			for _, r := range own.sendWith("race", "h", make([]string, 1500)...) {
 				if r.Err == nil {
 					stored.Add(1)
-				} else if !queueing.IsFull(r.Err) {
+				} else if !errors.Is(r.Err, kafkaerr.QueueFull) {
 					n.Error(r.Err)
 					return
 				}

@@ -1,13 +1,14 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
 )
 
 // tiering is the flag of `topic create` and `topic alter` that makes a topic tiered.
@@ -43,9 +44,9 @@ func (t *tiering) tell(std *cli.Streams) {
 	}
 }
 
-// explain adds the remedy to the refusal of a cluster without an archive, which has Kafka's words.
+// explain adds the remedy to the refusal of a cluster without an archive.
 func (t *tiering) explain(err error) error {
-	if t.ArchiveAfter != nil && err != nil && strings.Contains(err.Error(), "Tiered Storage functionality is disabled") {
+	if t.ArchiveAfter != nil && errors.Is(err, kafkaerr.NoArchive) {
 		return cli.Failf("--archive-after needs nodes with the setting archive, see docs/archive.md", "%w", err)
 	}
 	return err

@@ -133,6 +133,10 @@ const (
 	// LeaveRefused asks for queueing.LeaveRefused. It has no value.
 	LeaveRefused = 10001 // ProduceRequest.Partitions
 
+	// ReasonCode is the kafkaerr.Reason of a partition's error: one byte. The response has it if that
+	// error code can have a reason.
+	ReasonCode = 10090 // ProduceResponse.Partitions, ShareAcknowledgeResponse.Partitions
+
 	// SQSPort is the port at which the broker that answers serves clients of Amazon SQS: int64. The
 	// response has it if there is one, and if the request has WantSQSPort, which has no value.
 	SQSPort     = 10020 // DescribeClusterResponse

@@ -314,7 +314,7 @@ func (m *Member) acknowledgeAt(
 	for _, topic := range resp.(*kmsg.ShareAcknowledgeResponse).Topics {
 		for _, p := range topic.Partitions {
 			if name, ok := nameOf(topics, topic.TopicID); ok {
-				errs[source{name, p.Partition}] = kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage)
+				errs[source{name, p.Partition}] = kafkaerr.FromTagged(p.ErrorCode, p.ErrorMessage, &p.UnknownTags)
 			}
 		}
 	}

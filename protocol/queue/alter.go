@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -107,7 +106,7 @@ func (a alteration) refused(err error) error {
 		return a.failed(err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.configs)) {
-		if strings.Contains(err.Error(), name) {
+		if kafkaerr.NamesConfig(err, name) {
 			return &ConfigError{a.name, name, err}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -166,12 +165,15 @@ func (q *Queues) changeFor(ctx context.Context, tag uint32, t topic, group strin
 	}
 }
 
-// refusedCancel translates INVALID_RECORD_STATE. Only the broker's message tells the causes apart.
+// refusedCancel translates INVALID_RECORD_STATE.
 func refusedCancel(err error) error {
-	for text, known := range map[string]error{"is in flight": ErrInFlight, "is done": ErrDone, "there is no message": ErrNoMessage} {
-		if strings.Contains(err.Error(), text) {
-			return known
-		}
+	switch {
+	case errors.Is(err, kafkaerr.MessageInFlight):
+		return ErrInFlight
+	case errors.Is(err, kafkaerr.MessageDone):
+		return ErrDone
+	case errors.Is(err, kafkaerr.NoMessage):
+		return ErrNoMessage
 	}
 	return err
 }
@@ -206,5 +208,5 @@ func (q *Queues) acknowledgeTagged(
 		return nil, fmt.Errorf("the answer of node %d names no partition", leader)
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	return &answer.UnknownTags, kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
+	return &answer.UnknownTags, kafkaerr.FromTagged(answer.ErrorCode, answer.ErrorMessage, &answer.UnknownTags)
 }

@@ -189,8 +189,9 @@ func (q *Queues) ackTogether(ctx context.Context, key ackKey, calls []*ackCall) 
 // notHeldError replaces the broker's INVALID_RECORD_STATE by an error that speaks of the visibility
 // timeout. Other errors stay.
 func notHeldError(err error) error {
-	if queueing.IsSpent(err) {
-		return &kafkaerr.Error{Err: ErrNotHeld, Text: "the message " + queueing.SpentReason}
+	if errors.Is(err, kafkaerr.ReceiptSpent) {
+		err = &kafkaerr.Error{Err: ErrNotHeld, Text: "the message was released with this receipt"}
+		return kafkaerr.ReceiptSpent.Mark(err)
 	}
 	if errors.Is(err, kerr.InvalidRecordState) {
 		return ErrNotHeld

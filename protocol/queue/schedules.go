@@ -166,12 +166,12 @@ func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) e
 	err := q.setGroupConfigs(ctx, queue, map[string]string{schedule.ConfigPrefix + name: value}, false)
 	err = errors.Unwrap(err) // without the words about the group
 	switch {
-	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "Unknown group config name"):
+	case errors.Is(err, kerr.InvalidConfig) && kafkaerr.UnknownConfig(err, schedule.ConfigPrefix):
 		err = &kafkaerr.Error{
 			Err:  kerr.UnsupportedVersion,
 			Text: "a broker does not know schedules: they need a release with schedules on all brokers",
 		}
-	case errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), `unknown field "skip_overlap"`):
+	case errors.Is(err, kerr.InvalidConfig) && kafkaerr.UnknownSkipOverlap(err):
 		err = &kafkaerr.Error{
 			Err:  kerr.UnsupportedVersion,
 			Text: "a broker cannot skip overlapping ticks: upgrade all brokers",

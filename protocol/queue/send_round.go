@@ -204,7 +204,7 @@ func (r *sendRound) sendTo(ctx context.Context, t topic, partition int32, messag
 		if err != nil {
 			r.producer.refused(to, numbers, isForMessage(err))
 		}
-		if queueing.IsFull(err) {
+		if errors.Is(err, kafkaerr.QueueFull) {
 			if rest := failRefused(messages, answer); len(rest) < len(messages) {
 				messages = rest
 				continue
@@ -225,7 +225,7 @@ func (r *sendRound) sendTo(ctx context.Context, t topic, partition int32, messag
 
 // failRefused sets the results of the messages that a full queue has named, and returns the others.
 func failRefused(messages []*outgoing, answer stored) (rest []*outgoing) {
-	err := kafkaerr.FromCode(kerr.PolicyViolation.Code, new(queueing.OverflowReason))
+	err := kafkaerr.QueueFull.Mark(kafkaerr.Explained(kerr.PolicyViolation, "queue is full"))
 	refused := answer.refused
 	for i, m := range messages {
 		if len(refused) > 0 && int(refused[0].RelativeOffset) == i {
@@ -252,7 +252,7 @@ func firstBatch(messages []*outgoing) int {
 // isForMessage says whether a batch was refused because of one of its messages, or its size. Then it was
 // not stored. After any other error nobody knows, or the producer is not valid any more.
 func isForMessage(err error) bool {
-	if queueing.IsFull(err) {
+	if errors.Is(err, kafkaerr.QueueFull) {
 		return true
 	}
 	return slices.ContainsFunc([]error{kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.MessageTooLarge, kerr.RecordListTooLarge, batch.ErrTooLarge},
@@ -277,7 +277,7 @@ func (r *sendRound) sendBatch(ctx context.Context, t *topic, partition int32, me
 	unsure := false // an attempt without an answer may have stored the batch
 	err = r.retry(ctx, func() (err error) {
 		if answer, err = r.produce(ctx, *t, partition, b); err != nil && Temporary(err) {
-			unsure = unsure || !queueing.IsDiskFull(err)
+			unsure = unsure || !errors.Is(err, kafkaerr.DiskFull)
 			now, failed := r.topic(ctx, r.queue)
 			if _, deleted := errors.AsType[*NotFoundError](failed); deleted {
 				return failed
@@ -327,5 +327,5 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 		first: answer.BaseOffset, refused: answer.ErrorRecords,
 		repeated: protocol.RepeatedTag(&answer.UnknownTags, protocol.TagRepeated),
 	}
-	return result, kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
+	return result, kafkaerr.FromTagged(answer.ErrorCode, answer.ErrorMessage, &answer.UnknownTags)
 }

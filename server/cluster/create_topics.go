@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/kafkaerr"
 	"balsa/raft"
 )
 
@@ -161,8 +163,9 @@ func (d *Decider) tooManyReplicas(img *Image, factor int) *failure {
 	if open < len(d.knownBrokers(img)) {
 		why = " or some brokers have all their log directories cordoned"
 	}
-	return failf(kerr.InvalidReplicationFactor,
-		"The target replication factor of %d cannot be reached because only %d broker(s) are registered%s.", factor, open, why)
+	return failf(kerr.InvalidReplicationFactor, "%s", kafkaerr.TooFewBrokers.Text(fmt.Sprintf(
+		"The target replication factor of %d cannot be reached because only %d broker(s) are registered%s.",
+		factor, open, why)))
 }
 
 func (d *Decider) assignManually(c *creation, t *kmsg.CreateTopicsRequestTopic) ([]Partition, *failure) {

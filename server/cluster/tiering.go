@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/rules/kafkaerr"
 )
 
 // The topic configs of tiered storage (KIP-405, KIP-950).
@@ -55,7 +57,8 @@ func (d *Decider) checkTiering(img *Image, old *Topic, configs map[string]string
 	}
 	if isTrue(configs[configTiered]) {
 		if d.Config.ArchiveLocation == "" && (old == nil || !isTrue(old.Configs[configTiered])) {
-			return failf(kerr.InvalidConfig, "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+			return failf(kerr.InvalidConfig, "%s", kafkaerr.NoArchive.Text("Tiered Storage functionality is disabled "+
+				"in the broker. Topic cannot be configured with remote log storage."))
 		}
 		if why := r.whyNotTiered(img, next); why != "" {
 			return failf(kerr.InvalidConfig, "%s needs cleanup.policy=delete: %s.", configTiered, why)

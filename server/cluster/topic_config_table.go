@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 )
 
@@ -70,7 +71,8 @@ var topicConfigs = newConfigTable(append(queueConfigs(), []ConfigDef{
 	},
 	{
 		Name: "follower.replication.throttled.replicas", Type: typeList, Default: "", check: throttledReplicas("follower.replication.throttled.replicas"),
-		Doc: "Kept for tools; leader.replication.throttled.rate applies to all replicas that are being added.",
+		Doc: kafkaerr.KeptForTools +
+			"; leader.replication.throttled.rate applies to all replicas that are being added.",
 	},
 	{
 		Name: "index.interval.bytes", Type: typeInt, Default: "4096", Broker: "log.index.interval.bytes", check: atLeast(0),
@@ -78,7 +80,8 @@ var topicConfigs = newConfigTable(append(queueConfigs(), []ConfigDef{
 	},
 	{
 		Name: "leader.replication.throttled.replicas", Type: typeList, Default: "", check: throttledReplicas("leader.replication.throttled.replicas"),
-		Doc: "Kept for tools; leader.replication.throttled.rate applies to all replicas that are being added.",
+		Doc: kafkaerr.KeptForTools +
+			"; leader.replication.throttled.rate applies to all replicas that are being added.",
 	},
 	{
 		Name: "local.retention.bytes", Type: typeLong, Default: "-2", Broker: "log.local.retention.bytes", check: atLeast(-2),
@@ -123,7 +126,7 @@ var topicConfigs = newConfigTable(append(queueConfigs(), []ConfigDef{
 	},
 	{
 		Name: "preallocate", Type: typeBool, Default: "false", Broker: "log.preallocate",
-		Doc: "Kept for tools; the broker decides how it allocates segment files.",
+		Doc: kafkaerr.KeptForTools + "; the broker decides how it allocates segment files.",
 	},
 	{
 		Name: "queue.invalid.headers", Type: typeString, Default: "refuse", Hidden: true,
@@ -169,11 +172,11 @@ var topicConfigs = newConfigTable(append(queueConfigs(), []ConfigDef{
 	},
 	{
 		Name: "segment.index.bytes", Type: typeInt, Default: "10485760", Broker: "log.index.size.max.bytes", check: atLeast(4),
-		Doc: "Kept for tools; an index grows with its segment.",
+		Doc: kafkaerr.KeptForTools + "; an index grows with its segment.",
 	},
 	{
 		Name: "segment.jitter.ms", Type: typeLong, Default: "0", Broker: "log.roll.jitter.ms", check: atLeast(0),
-		Doc: "Kept for tools; segments are closed at the age of segment.ms.",
+		Doc: kafkaerr.KeptForTools + "; segments are closed at the age of segment.ms.",
 	},
 	{
 		Name: "segment.ms", Type: typeLong, Default: "604800000", Broker: "log.roll.ms", check: atLeast(1),
@@ -187,7 +190,7 @@ var topicConfigs = newConfigTable(append(queueConfigs(), []ConfigDef{
 	},
 	{
 		Name: "unclean.leader.election.enable", Type: typeBool, Default: "false", Broker: "unclean.leader.election.enable",
-		Doc: "Has no effect: Raft never elects a replica that lacks an acknowledged record.",
+		Doc: kafkaerr.HasNoEffect + ": Raft never elects a replica that lacks an acknowledged record.",
 	},
 }...))
 

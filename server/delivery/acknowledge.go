@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/queueing"
 	"balsa/server/share"
 )
 
@@ -64,6 +66,8 @@ func (e *Engine) Acknowledge(a AcknowledgeArgs) (*Decision, error) {
 		LockMs: clampLock(a.Lock), DelayMs: clampLock(a.Delay), KeepReceipt: a.KeepReceipt,
 	})
 	switch {
+	case errors.Is(err, queueing.ErrSpent):
+		return nil, kafkaerr.ReceiptSpent.Mark(fmt.Errorf("%w: %w", kerr.InvalidRecordState, err))
 	case errors.Is(err, share.ErrInvalidRecordState):
 		return nil, fmt.Errorf("%w: %w", kerr.InvalidRecordState, err)
 	case err != nil:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/kafkaerr"
 	"balsa/log"
 	"balsa/server/share"
 )
@@ -37,7 +38,7 @@ func (e *Engine) changeRecord(a *AcknowledgeArgs, offset log.Offset) (*Decision,
 	}
 	// A repeated message leaves an offset without a record. A deleted or freed message is done.
 	if offset >= e.Log.HighWatermark() || !found && !freed && offset >= e.Log.LogStart() {
-		return nil, fmt.Errorf("%w: there is no message at offset %d", kerr.InvalidRecordState, offset)
+		return nil, refuseCancel(kafkaerr.NoMessage, "there is no message at offset %d", offset)
 	}
 	if offset >= e.Log.ReadableEnd(s.config.ReadCommitted) {
 		return nil, fmt.Errorf("%w: offset %d is behind an open transaction", kerr.KafkaStorageError, offset)
@@ -50,10 +51,10 @@ func (e *Engine) changeRecord(a *AcknowledgeArgs, offset log.Offset) (*Decision,
 	case share.Available:
 	case share.Acquired:
 		if !a.Running || !s.policy.Marks {
-			return nil, fmt.Errorf("%w: the message at offset %d is in flight", kerr.InvalidRecordState, offset)
+			return nil, refuseCancel(kafkaerr.MessageInFlight, "the message at offset %d is in flight", offset)
 		}
 	default:
-		return nil, fmt.Errorf("%w: the message at offset %d is done or cancelled already", kerr.InvalidRecordState, offset)
+		return nil, refuseCancel(kafkaerr.MessageDone, "the message at offset %d is done or cancelled already", offset)
 	}
 	if a.Promote {
 		e.promote(s, offset)
@@ -64,6 +65,10 @@ func (e *Engine) changeRecord(a *AcknowledgeArgs, offset log.Offset) (*Decision,
 	}
 	e.wakeNextFetch(s) // for this record, or for the next one of its key
 	return s.decisionsInFlight(), nil
+}
+
+func refuseCancel(r kafkaerr.Reason, format string, args ...any) error {
+	return r.Mark(fmt.Errorf("%w: %s", kerr.InvalidRecordState, fmt.Sprintf(format, args...)))
 }
 
 // promote ends the delay of a record, unless the index has it as due. The caller holds e.mu.

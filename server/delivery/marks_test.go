@@ -2,10 +2,11 @@ package delivery
 
 import (
 	"cmp"
+	"errors"
 	"testing"
 	"time"
 
-	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/log"
 	"balsa/server/share"
 )
@@ -61,7 +62,7 @@ func TestReleaseSpendsItsReceipt(t *testing.T) {
 			f.must(f.decide(AcknowledgeArgs{Delay: delay}, share.Release, 0, 1))
 			f.advance(delay)
 			then(f)
-			if err := f.decide(AcknowledgeArgs{}, share.Accept, 0, 1); !queueing.IsSpent(err) {
+			if err := f.decide(AcknowledgeArgs{}, share.Accept, 0, 1); !errors.Is(err, kafkaerr.ReceiptSpent) {
 				t.Errorf("%s, delay %v: %v", name, delay, err)
 			}
 			f.want(name, f.acquire("m", 1), "0/2")

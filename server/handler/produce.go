@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/tagged"
 	"balsa/log/batch"
@@ -346,6 +347,7 @@ func (p *producing) fail(sp *kmsg.ProduceResponseTopicPartition, topic cluster.T
 	sp.ErrorCode = errorCode(err)
 	sp.ErrorMessage = errorMessage(err)
 	sp.ErrorRecords = errorRecords(err)
+	kafkaerr.SetReason(&sp.UnknownTags, sp.ErrorCode, err)
 	if p.req.Version < 10 || !isNotLeader(sp.ErrorCode) {
 		return
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/invariant"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/internal/tagged"
 	"balsa/protocol"
@@ -317,6 +318,7 @@ func (a *acknowledging) answer(resp *kmsg.ShareAcknowledgeResponse) {
 		}
 		rp := kmsg.NewShareAcknowledgeResponseTopicPartition()
 		rp.Partition, rp.ErrorCode, rp.ErrorMessage = p.Partition, p.code(), errorMessage(p.err)
+		kafkaerr.SetReason(&rp.UnknownTags, rp.ErrorCode, p.err)
 		rp.CurrentLeader.LeaderID, rp.CurrentLeader.LeaderEpoch = -1, -1
 		if a.purge && p.change != nil && p.err == nil {
 			if records, ok := p.replica.purged(p.change); ok {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/raft"
@@ -25,12 +26,12 @@ func (e *FullDiskError) Error() string {
 	if len(e.Nodes) > 1 {
 		disk, is = "disks of nodes", "are"
 	}
-	return fmt.Sprintf("the %s %s %s full: %s",
-		disk, strings.Trim(fmt.Sprint(e.Nodes), "[]"), is, queueing.FullDiskRemedy)
+	return kafkaerr.DiskFull.Text(fmt.Sprintf("the %s %s %s full: %s",
+		disk, strings.Trim(fmt.Sprint(e.Nodes), "[]"), is, queueing.FullDiskRemedy))
 }
 
-// Unwrap returns Kafka's error.
-func (*FullDiskError) Unwrap() error { return kerr.KafkaStorageError }
+// Unwrap returns Kafka's error with its reason.
+func (*FullDiskError) Unwrap() error { return kafkaerr.DiskFull.Mark(kerr.KafkaStorageError) }
 
 // KafkaError returns Kafka's error for an error of packages raft and log; nil for other errors.
 //

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
@@ -51,8 +52,8 @@ func (e *fullError) Unwrap() error { return e.cause }
 func newFullError(a *Append, refused []queueing.Refusal, overflow string, sender queueing.OnFull) *fullError {
 	full := &fullError{batch: a.batch}
 	if sender == queueing.RefuseBatch { // librdkafka would report named records as INVALID_RECORD
-		full.cause = fmt.Errorf("%w: %s, so a batch of %s is refused",
-			kerr.PolicyViolation, queueing.OverflowReason, human.Plural(int64(a.header.Count), "message"))
+		full.cause = fmt.Errorf("%w: queue is full, so a batch of %s is refused",
+			kerr.PolicyViolation, human.Plural(int64(a.header.Count), "message"))
 		groups := refused[0].Groups
 		refused = make([]queueing.Refusal, a.header.LastOffsetDelta+1)
 		for i := range refused {
@@ -61,10 +62,11 @@ func newFullError(a *Append, refused []queueing.Refusal, overflow string, sender
 	} else {
 		records := &RecordErrors{Cause: kerr.PolicyViolation, total: len(refused), count: a.header.Count}
 		for _, r := range refused {
-			records.Records = append(records.Records, RecordError{r.Index, queueing.OverflowReason})
+			records.Records = append(records.Records, RecordError{r.Index, "queue is full"})
 		}
 		full.cause = records
 	}
+	full.cause = kafkaerr.QueueFull.Mark(full.cause)
 	if overflow == queueing.RejectPublishDLX {
 		full.letters = refused
 	}

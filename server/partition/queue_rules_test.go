@@ -1,8 +1,10 @@
 package partition
 
 import (
+	"errors"
 	"testing"
 
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/server/cluster"
@@ -41,7 +43,7 @@ func TestFullQueueAcceptsARetry(t *testing.T) {
 			return err
 		}
 		f.must(send(0, "a"))
-		if err := send(1, "b"); !queueing.IsFull(err) {
+		if err := send(1, "b"); !errors.Is(err, kafkaerr.QueueFull) {
 			t.Fatalf("a second message: %v", err)
 		}
 		f.must(send(0, "a"))

@@ -2,8 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
-	"strings"
 
 	"balsa/raft"
 )
@@ -81,12 +79,6 @@ func (p *Peers) call(ctx context.Context, to raft.NodeID, service uint8, request
 		return nil, staleError(answer.refusal)
 	}
 	return answer.message, p.accept(service, to, answer.basis)
-}
-
-// lacksService reports whether a call failed because the other broker has no such service.
-func lacksService(err error) bool {
-	var remote *raft.RemoteError
-	return errors.As(err, &remote) && strings.HasPrefix(remote.Text, "no service ")
 }
 
 // link is the knowledge about the process of another node.

@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/bytepool"
 	"balsa/internal/invariant"
+	"balsa/internal/peererr"
 	"balsa/raft"
 )
 
@@ -217,7 +218,7 @@ func send[A any, PA message[A]](
 	}
 	count.failed.Add(1)
 	var zero A
-	if lacksService(err) {
+	if errors.Is(err, peererr.ErrNoService) {
 		err = fmt.Errorf("%w: %w", ErrNoService, err)
 	}
 	if !errors.Is(err, raft.ErrUnreachable) && !errors.Is(ctx.Err(), context.Canceled) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"balsa/internal/netio"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/throttle"
 	"balsa/raft"
 	"balsa/server/tlsfiles"
@@ -77,7 +78,7 @@ func (t *TLS) Identify(nc net.Conn, node raft.NodeID) error {
 	if t == nil {
 		return nil
 	}
-	err := errors.New("the connection is not encrypted: set peer-tls on every node")
+	err := kafkaerr.NotEncrypted.Mark(errors.New("the connection is not encrypted: set peer-tls on every node"))
 	if conn, ok := nc.(*netio.TLSConn); ok {
 		err = t.check(conn.ConnectionState().PeerCertificates, node)
 	}

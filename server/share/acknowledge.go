@@ -168,7 +168,7 @@ func (d *decision) holds(args AcknowledgeArgs, ack Ack) error {
 			break
 		}
 		if ack.Delivery != 0 && ack.Delivery == r.DeliveryCount && r.isSpent() {
-			return fmt.Errorf("%w: offset %d %s", ErrInvalidRecordState, max(r.First, ack.First), queueing.SpentReason)
+			return fmt.Errorf("%w: offset %d %w", ErrInvalidRecordState, max(r.First, ack.First), queueing.ErrSpent)
 		}
 		if !args.permits(ack, r, max(r.First, ack.First) < d.p.past.repeatedBelow) {
 			return fmt.Errorf("%w: the member does not hold offset %d", ErrInvalidRecordState, max(r.First, ack.First))

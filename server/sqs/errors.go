@@ -7,8 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
 	"balsa/server/sigv4"
 	"balsa/server/sqs/wire"
@@ -43,7 +42,7 @@ func refusal(err error) *wire.Error {
 		return wire.ServiceUnavailable.With("This needs a higher feature level, which rises only while all brokers "+
 			"are up and upgraded. Try again then: %v", err)
 	}
-	if code == kerr.PolicyViolation && bounds.IsRefusal(err.Error()) || queueing.IsFull(err) {
+	if errors.Is(err, kafkaerr.AtLimit) || errors.Is(err, kafkaerr.QueueFull) {
 		return wire.OverLimit.With("%v", err)
 	}
 	switch code {

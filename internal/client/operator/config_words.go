@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
 )
 
@@ -31,7 +32,7 @@ func (v configValues) whyNoEffect(c *Config) string {
 	checksTime := is("message.timestamp.after.", "message.timestamp.before.")
 	codec, isLevel := strings.CutSuffix(strings.TrimPrefix(c.Name, "compression."), ".level")
 	switch {
-	case strings.HasPrefix(c.Help, "Kept for tools"), strings.HasPrefix(c.Help, "Has no effect"):
+	case kafkaerr.WithoutEffect(c.Help):
 		return "kept for Kafka's tools"
 	case is("retention.") && !v.hasPolicy("delete"):
 		return "cleanup.policy lacks delete"

@@ -10,6 +10,7 @@ import (
 	"balsa/internal/amqp"
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/routing"
 	"balsa/internal/wire"
 	"balsa/protocol/queue"
@@ -236,7 +237,7 @@ func (r *Result) fail(entry routing.Entry, err *amqp.Error) {
 		reason = subject + ": " + reason
 	}
 	r.Failed = append(r.Failed, reason)
-	if err.Code == amqp.InternalError || strings.Contains(reason, "target replication factor") {
+	if err.Code == amqp.InternalError || kafkaerr.TooFewBrokers.In(err.Text) {
 		r.MayPass = reason
 	}
 }

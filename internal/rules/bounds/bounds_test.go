@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/rules/kafkaerr"
 )
 
 func TestRoomForEachUser(t *testing.T) {
@@ -37,7 +39,8 @@ func TestRoomForEachUser(t *testing.T) {
 		if !l.Fits(test.user, test.room) || !l.Fits(test.user, -1) {
 			t.Errorf("%s: no room for %d", test.name, test.room)
 		}
-		if err := l.Take(test.user, test.room+1); !errors.Is(err, kerr.PolicyViolation) || !IsRefusal(err.Error()) {
+		if err := l.Take(test.user, test.room+1); !errors.Is(err, kerr.PolicyViolation) ||
+			!errors.Is(err, kafkaerr.AtLimit) {
 			t.Errorf("%s: %d more: %v", test.name, test.room+1, err)
 		}
 	}

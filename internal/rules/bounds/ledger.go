@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/rules/kafkaerr"
 )
 
 // Ledger counts how much of a limit each user has. The user "" stands for everything that belongs
@@ -145,17 +147,12 @@ func (r *Refusal) Error() string {
 		}
 		limit = fmt.Sprintf("%s, of which this %s may have %s", limit, holder, r.Kind.Amount(r.room))
 	}
-	return fmt.Sprintf(refusalPrefix+"%s is reached: %s. %s. An administrator can raise %s.",
-		r.Kind, limit, b.Remedy, cmp.Or(b.Setting, "limits-percent"))
+	return kafkaerr.AtLimit.Text(fmt.Sprintf("The limit on %s is reached: %s. %s. An administrator can raise %s.",
+		r.Kind, limit, b.Remedy, cmp.Or(b.Setting, "limits-percent")))
 }
 
-const refusalPrefix = "The limit on "
-
-// IsRefusal says whether a text has that of a Refusal. Between nodes only the text is left of one.
-func IsRefusal(text string) bool { return strings.Contains(text, refusalPrefix) }
-
-// Unwrap returns Kafka's error.
-func (*Refusal) Unwrap() error { return kerr.PolicyViolation }
+// Unwrap returns Kafka's error with its reason.
+func (*Refusal) Unwrap() error { return kafkaerr.AtLimit.Mark(kerr.PolicyViolation) }
 
 // Account is the amount that one thing, such as a partition, has in a Ledger. It can pass from one
 // user to another. Safe for concurrent use.

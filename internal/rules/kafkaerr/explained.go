@@ -18,8 +18,22 @@ func (e *Error) Error() string { return e.Text }
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// FromCode returns the error of a response's code with the broker's message, or nil for code 0.
+// FromCode returns the error of a response's code with the broker's message, or nil for code 0. The
+// error has the Reason that the message shows.
 func FromCode(code int16, message *string) error {
+	err := explainedCode(code, message)
+	if err == nil || message == nil {
+		return err
+	}
+	for _, r := range reasonsOf(code) {
+		if r.In(*message) {
+			return r.Mark(err)
+		}
+	}
+	return err
+}
+
+func explainedCode(code int16, message *string) error {
 	if message == nil {
 		return kerr.ErrorForCode(code)
 	}

@@ -52,9 +52,6 @@ func MarkUnconfirmed(tags *kmsg.Tags) { tags.Set(tagged.Unconfirmed, nil) }
 // MarkUnavailable is MarkUnconfirmed with a reason. An empty one means an isolation.
 func MarkUnavailable(tags *kmsg.Tags, reason string) { tags.Set(tagged.Unconfirmed, []byte(reason)) }
 
-// AwaitsMajority is the reason of a starting node that hears no controller.
-const AwaitsMajority = "the node is starting, and waits for a majority of its cluster"
-
 // WhyUnavailable returns the reason of MarkUnavailable.
 func WhyUnavailable(tags *kmsg.Tags) (reason string) {
 	tags.Each(func(tag uint32, value []byte) {

@@ -1,12 +1,5 @@
 package queueing
 
-import (
-	"errors"
-	"strings"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-)
-
 // The topic configs that limit the length of a queue. Only waiting messages count.
 const (
 	ConfigMaxMessages = "queue.max.messages"
@@ -23,11 +16,6 @@ const (
 
 // OverflowReason is the ReasonHeader of a message that a full queue has given up or refused.
 const OverflowReason = "queue is full"
-
-// IsFull says whether a queue has refused a message because of its length.
-func IsFull(err error) bool {
-	return errors.Is(err, kerr.PolicyViolation) && strings.Contains(err.Error(), OverflowReason)
-}
 
 // OnFull selects the answer of a queue that has no room for a part of a batch.
 type OnFull uint8

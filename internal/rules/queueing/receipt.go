@@ -1,16 +1,6 @@
 package queueing
 
-import (
-	"errors"
-	"strings"
+import "errors"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-)
-
-// SpentReason is part of the error for a receipt whose message was released with it.
-const SpentReason = "was released with this receipt"
-
-// IsSpent says whether a broker has refused a receipt for SpentReason.
-func IsSpent(err error) bool {
-	return errors.Is(err, kerr.InvalidRecordState) && strings.Contains(err.Error(), SpentReason)
-}
+// ErrSpent ends the error of package share for a receipt whose message was released with it.
+var ErrSpent = errors.New("was released with this receipt")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/internal/amqp"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/wire"
 )
 
@@ -168,10 +169,9 @@ func NoQueue(n Name) *amqp.Error { return amqp.Errorf(amqp.NotFound, "no %s", n.
 
 // IsExcluded says whether an exclusive queue or consumer has caused an error. err may be nil.
 func IsExcluded(err *amqp.Error) bool {
-	return err != nil && (err.Code == amqp.ResourceLocked || strings.HasSuffix(err.Text, inExclusiveUse))
+	return err != nil &&
+		(err.Code == amqp.ResourceLocked || err.Code == amqp.AccessRefused && kafkaerr.InExclusiveUse.In(err.Text))
 }
-
-const inExclusiveUse = "in exclusive use"
 
 // NoExchange returns the error for an exchange that does not exist.
 func NoExchange(n Name) *amqp.Error { return amqp.Errorf(amqp.NotFound, "no %s", n.AsExchange()) }
@@ -446,7 +446,7 @@ func (p *planner) consumer(c *Consumer) *amqp.Error {
 	if err := p.Reach(c.Queue, p.Connection); err != nil || p.Has(c) {
 		return err
 	}
-	inUse := amqp.Errorf(amqp.AccessRefused, "%s %s", c.Queue.AsQueue(), inExclusiveUse)
+	inUse := amqp.Errorf(amqp.AccessRefused, "%s", kafkaerr.InExclusiveUse.Text(c.Queue.AsQueue()+" in exclusive use"))
 	if c.Exclusive && q.SingleActive() {
 		return inUse
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
@@ -43,7 +42,7 @@ func (c Change) HasSources() bool { return WithoutSources(c.Entry) != c.Entry }
 // Such a broker cannot decode the request, as the first node or as the controller.
 func LacksPolicies(err *amqp.Error) bool {
 	return err.Code == amqp.NotImplemented || err.Code == amqp.SyntaxError ||
-		err.Code == amqp.InternalError && strings.Contains(err.Text, kerr.InvalidRequest.Message)
+		err.Code == amqp.InternalError && kafkaerr.Undecodable(err.Text)
 }
 
 // ErrUnsupported means that a broker does not know the tagged fields of the topology.

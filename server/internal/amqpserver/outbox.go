@@ -1,9 +1,11 @@
 package amqpserver
 
 import (
+	"errors"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
 )
 
@@ -76,7 +78,7 @@ func (o outgoing) finish(err error) {
 	case err == nil:
 		o.routed = true
 	case isNotFound(err): // the queue was deleted meanwhile
-	case queueing.IsFull(err):
+	case errors.Is(err, kafkaerr.QueueFull):
 		o.refused = true
 	default:
 		o.refused = true

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"balsa/internal/peererr"
 	"balsa/raft"
 	"balsa/server/peer"
 )
@@ -87,7 +88,8 @@ func (t transport) Call(ctx context.Context, to raft.NodeID, service uint8, payl
 		return nil, raft.ErrUnreachable
 	}
 	if answer == nil {
-		return nil, &raft.RemoteError{Text: fmt.Sprintf("no service %d on node %d", service, to)}
+		remote := &raft.RemoteError{Text: fmt.Sprintf("service %d on node %d", service, to)}
+		return nil, fmt.Errorf("%w: %w", peererr.ErrNoService, remote)
 	}
 	b, err := answer(ctx, t.node, payload)
 	for _, known := range []error{raft.ErrNotLeader, raft.ErrUnknownGroup, raft.ErrClosed} {

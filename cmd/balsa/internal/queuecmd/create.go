@@ -194,7 +194,7 @@ func (c *CreateCmd) explain(ctx context.Context, q *queueClient, err error) erro
 	if ambiguous, ok := errors.AsType[*queue.AmbiguousError](err); ok {
 		return cli.Usagef("choose with --dead-letters=TOPIC", "%w", ambiguous)
 	}
-	if errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), "cleanup.policy") {
+	if errors.Is(err, kerr.InvalidConfig) && kafkaerr.NamesConfig(err, "cleanup.policy") {
 		return cli.Failf(
 			"Apache Kafka has no queues that delete acknowledged messages; create a topic there, "+
 				"and read it with `balsa queue receive`", "%w", err)

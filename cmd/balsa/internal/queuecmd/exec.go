@@ -15,7 +15,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
-	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol/queue"
 )
 
@@ -245,7 +245,7 @@ func (w *worker) handle(ctx context.Context, message queue.Message) outcome {
 		a.failure = &queue.Failure{Reason: reason, Delay: w.retryDelay(message.Deliveries)}
 	}
 	switch err := w.acknowledgeOne(ctx, message, a); {
-	case queueing.IsSpent(err) || queueing.IsSpent(lost):
+	case errors.Is(err, kafkaerr.ReceiptSpent) || errors.Is(lost, kafkaerr.ReceiptSpent):
 		o.released = true
 	case err != nil:
 		o.ack = cmp.Or(lost, err)
@@ -294,7 +294,7 @@ func (w *worker) extend(ctx context.Context, message queue.Message) (lost error)
 		if err != nil {
 			lost = err
 		}
-		if queueing.IsSpent(err) {
+		if errors.Is(err, kafkaerr.ReceiptSpent) {
 			return err
 		}
 	}
@@ -305,7 +305,7 @@ func (w *worker) acknowledgeOne(ctx context.Context, message queue.Message, a ac
 		return queue.ErrNotHeld
 	}
 	err := a.send(ctx, w.member, message.Receipt)[message.Receipt]
-	if errors.Is(err, kerr.InvalidRecordState) && !queueing.IsSpent(err) {
+	if errors.Is(err, kerr.InvalidRecordState) && !errors.Is(err, kafkaerr.ReceiptSpent) {
 		return queue.ErrNotHeld
 	}
 	return err

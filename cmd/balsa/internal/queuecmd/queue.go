@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
@@ -144,10 +143,11 @@ func (q *queueClient) deadLetterExchange(ctx context.Context, name string) strin
 	return ""
 }
 
-// unknownToBrokers matches the answer of an older controller to the configs of --fair, --per-key, --rate
-// and --unique, and to a pause.
-var unknownToBrokers = regexp.MustCompile(
-	`config name: (share\.fair|share\.paused|share\.key\.|queue\.deduplication\.until)`)
+// unknownToBrokers says whether an older controller has refused the configs of --fair, --per-key, --rate
+// or --unique, or a pause.
+func unknownToBrokers(err error) bool {
+	return kafkaerr.UnknownConfig(err, "share.fair", "share.paused", "share.key.", "queue.deduplication.until")
+}
 
 const notHeldHint = "it is delivered again, or done; `balsa queue receive --visibility` and `balsa queue extend` give more time"
 
@@ -184,10 +184,10 @@ func queueHint(err error) string {
 	if _, ok := errors.AsType[*queue.LevelError](err); ok {
 		return "upgrade all nodes, and then run this once as a user who may alter the cluster"
 	}
-	if errors.Is(err, kerr.InvalidConfig) && unknownToBrokers.MatchString(err.Error()) {
+	if errors.Is(err, kerr.InvalidConfig) && unknownToBrokers(err) {
 		return "some brokers do not know this setting; it works when all nodes have this release"
 	}
-	if queueing.IsFull(err) {
+	if errors.Is(err, kafkaerr.QueueFull) {
 		return operator.FullRemedy
 	}
 	if errors.Is(err, queue.ErrNotHeld) {

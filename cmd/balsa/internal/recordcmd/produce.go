@@ -183,7 +183,7 @@ func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error
 		if errors.Is(err, kerr.ClusterAuthorizationFailed) { // as in Kafka, a producer id needs `write` on some topic
 			err = &kafkaerr.Error{Err: err, Text: "this user may not write to " + c.Topic + ", nor to any other topic"}
 		}
-		if queueing.IsFull(err) {
+		if errors.Is(err, kafkaerr.QueueFull) {
 			hint = operator.FullRemedy
 		} else if errors.Is(err, kerr.PolicyViolation) && !tally.buffers { // franz-go drops the broker's message
 			err = kafkaerr.Explained(err,

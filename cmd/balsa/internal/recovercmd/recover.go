@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/internal/human"
+	"balsa/internal/peererr"
 	"balsa/internal/platform"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/recoveryplan"
@@ -96,9 +96,10 @@ func (c *Cmd) ask(ctx context.Context, std *cli.Streams, settings *config.Config
 	switch remote, refused := errors.AsType[*raft.RemoteError](err); {
 	case err == nil || ctx.Err() != nil:
 		return plan, ctx.Err()
-	case refused && strings.HasPrefix(remote.Text, "no service"):
-		return plan, cli.Failf("upgrade the surviving nodes first", "the node at %s runs an earlier release", address)
-	case strings.Contains(err.Error(), "the connection is not encrypted"):
+	case errors.Is(err, peererr.ErrNoService):
+		return plan, cli.Failf("try again, or upgrade the surviving nodes first",
+			"the node at %s is still starting, or runs an earlier release", address)
+	case kafkaerr.NotEncrypted.In(err.Error()):
 		return plan, cli.Failf("add the --config or --data-dir of that node, so that its certificate is used",
 			"the node at %s needs TLS", address)
 	case refused:
