@@ -1,12 +1,17 @@
 package server
 
 import (
+	"errors"
 	"strings"
 
 	"balsa/server/config"
 	"balsa/server/group"
 	"balsa/server/txn"
 )
+
+func checkCoordinatorConfig(c *config.Config) error {
+	return errors.Join(groupConfig(c.Groups, c.Log).Validate(), transactionConfig(c.Transactions).Validate())
+}
 
 // groupConfig returns the settings of consumer groups.
 func groupConfig(c config.Groups, l config.Log) group.Config {

@@ -60,7 +60,7 @@ func (s *Server) openPeers() error {
 	s.nodes = nodes.NewTable(s.host, s.metadata, s.machine.Image)
 	s.transport = nodes.NewTransport(s.host, s.nodes)
 	s.peers = peer.NewWithState(s.transport, peer.State{
-		Process: s.host.Incarnation,
+		Process: s.nodes.Process,
 		Leadership: func() raft.Leadership {
 			l, _ := s.machine.WatchLeadership()
 			return l

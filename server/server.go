@@ -115,6 +115,9 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	if err := errors.Join(c.Validate(), cluster.CheckTopicDefaults(c.TopicDefaults)); err != nil {
 		return nil, err
 	}
+	if err := checkCoordinatorConfig(&c); err != nil { // before a first start stores the cluster's founders
+		return nil, err
+	}
 	fitToMemory(&c, memory.Limit(), logger)
 	definitions, err := initial.ReadDefinitions(c.AMQPDefinitions)
 	if err != nil {

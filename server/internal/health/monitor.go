@@ -55,8 +55,8 @@ type Monitor struct {
 	files  identities // only probe uses it
 
 	// Only check uses these:
-	overdue bool // a write was overdue at the last check
-	disk    nodes.Disk
+	overdue   bool // a write was overdue at the last check
+	condition nodestate.Condition
 
 	mu       sync.Mutex // guards the fields below
 	probes   probes
@@ -126,10 +126,10 @@ func (m *Monitor) check(ctx context.Context) {
 	m.mu.Lock()
 	p, f := m.probes, m.failures
 	m.mu.Unlock()
-	was := m.disk.Condition
+	was := m.condition
 	is := m.judge(&p, &f, was)
-	m.disk.Condition, m.disk.Slowest, m.disk.Fastest = is, p.slowest(time.Now()), p.fastest()
-	m.config.Nodes.SetDisk(m.disk)
+	m.condition = is
+	m.config.Nodes.SetDisk(nodes.Disk{Condition: is, Slowest: p.slowest(time.Now()), Fastest: p.fastest()})
 	switch {
 	case is == was, is == nodestate.Full, is == nodestate.Damaged, is == nodestate.DamagedMetadata:
 		// whoever finds these logs them
@@ -178,11 +178,10 @@ func (m *Monitor) judge(p *probes, f *failures, was nodestate.Condition) nodesta
 }
 
 func (m *Monitor) withdraw(withdrawn bool) {
-	if m.disk.Withdrawn == withdrawn {
+	if m.config.Nodes.Withdrawn() == withdrawn {
 		return
 	}
-	m.disk.Withdrawn = withdrawn
-	m.config.Nodes.SetDisk(m.disk)
+	m.config.Nodes.SetWithdrawn(withdrawn)
 	if m.config.Withdraw(withdrawn); withdrawn {
 		m.config.Logger.Warn("this node withdraws from the cluster because of its disk, and sends its clients away")
 	} else {

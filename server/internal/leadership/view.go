@@ -95,10 +95,8 @@ func (v *View) Run(ctx context.Context, ready <-chan struct{}) {
 	wg.Go(func() { v.announce(ctx, v.nodes.Brokers, v.peers) })
 	wg.Go(func() { v.laggards.run(ctx, ready, v.nodes.Brokers, v.peers) })
 	wg.Go(func() { v.balancer.run(ctx) })
-	timers.Every(ctx, tendInterval, func() {
-		v.askUnheard(ctx)
-		v.yield(ctx)
-	})
+	wg.Go(func() { timers.Every(ctx, tendInterval, func() { v.yield(ctx) }) })
+	timers.Every(ctx, tendInterval, func() { v.askUnheard(ctx) })
 }
 
 // askUnheard asks the brokers behind a broken link what they lead. Their announcements get here only while

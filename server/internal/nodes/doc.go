@@ -5,6 +5,6 @@
 // (table.go). All conclusions are in verdicts.go. To add a fact about a node, add a field to Report and a
 // verdict that reads it. The Transport carries the calls between brokers by these verdicts (transport.go).
 //
-// A verdict is the opinion of one node, and may be outdated. It proves nothing, so elections, confirmations,
-// leases and the roster do not use it. All methods are safe for concurrent use, and none touches the disk.
+// A verdict is the opinion of one node, and may be outdated. Elections, confirmations, leases and the roster
+// have their own proofs. All methods are safe for concurrent use, and none touches the disk.
 package nodes

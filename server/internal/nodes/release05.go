@@ -103,19 +103,25 @@ func (r *Reporter) serve05() {
 // exchange05 is the call of exchange for a node that lacks the service for reports. It returns a function
 // that records the answers.
 func (r *Reporter) exchange05(ctx context.Context, node raft.NodeID, own *Report) (func(*row), error) {
-	outages, err := peer.Call(ctx, r.config.Peers, node, outagesService05, own.outages05())
 	process := r.table.links.Incarnation(node)
-	if err != nil {
-		return nil, err
-	}
-	if outages.process == process {
-		return nil, errWasStarting
+	outages := outages05{numbered05: r.table.row(node).last05}
+	if known := r.table.present(node); known.Has != own.version || known.Services != services05 {
+		var err error
+		if outages, err = peer.Call(ctx, r.config.Peers, node, outagesService05, own.outages05()); err != nil {
+			return nil, err
+		}
+		if outages.process == r.table.links.Incarnation(node) {
+			return nil, errWasStarting
+		}
 	}
 	health, err := peer.Call(ctx, r.config.Peers, node, healthService05, own.health05())
+	if err == nil && process != r.table.links.Incarnation(node) {
+		err = errWasStarting
+	}
 	return func(known *row) {
 		known.recordOutages05(outages)
-		known.Process, known.Stage, known.Services = process, Serving, services05
-		known.Disk, known.received = health.disk(), time.Now()
+		known.version, known.Has, known.listed = version{Process: process}, own.version, version{}
+		known.Stage, known.Services, known.Disk, known.received = Serving, services05, health.disk(), time.Now()
 	}, err
 }
 
@@ -125,8 +131,13 @@ func noService05(service uint8, node raft.NodeID) error {
 }
 
 // SetHears05 records which nodes a node of release 0.5 hears. It tells that only when it is asked about them.
-func (t *Table) SetHears05(node raft.NodeID, hears []raft.NodeID) {
-	if !t.Offers(node, peer.Report) {
-		t.changeRow(node, func(known *row) { known.Hears = hears })
+func (t *Table) SetHears05(node raft.NodeID, nodes []raft.NodeID) {
+	if t.Offers(node, peer.Report) {
+		return
 	}
+	var hears []heard
+	for _, other := range nodes {
+		hears = append(hears, heard{node: other})
+	}
+	t.changeRow(node, func(known *row) { known.Hears = hears })
 }

@@ -50,7 +50,8 @@ func TestRelease05FillsTheSameTable(t *testing.T) {
 		health, err := peer.Call(w.t.Context(), old.peers, 1, healthService05, health05{Condition: nodestate.Slow})
 		w.check(err == nil && health.Condition == nodestate.Full, "the answer about the disk")
 		w.check(n.Disk(2, time.Now()) == nodestate.Slow, "its call about the disk")
-		n.reporter.Exchange(w.t.Context())
+		n.takeOut()
+		time.Sleep(tickInterval)
 		w.check(!n.OutOfService(2, group), "an answer with a lower number has counted")
 	})
 }

@@ -26,21 +26,41 @@ const (
 
 // Report is all that a node says about itself. Its maps and slices are replaced, never changed.
 type Report struct {
-	Process uint64 // raft.Host.Incarnation
-	Number  uint64 // grows with each change in this process, because reports can overtake each other
+	version
 
 	Stage    Stage
 	Services services
 	Disk     Disk
+	Hears    []heard // the other brokers that answer its heartbeats, sorted
+	Clock    int64   // its system clock when it sent the report, in ms since 1970; 0: it does not tell
+
+	// Replicas can be long, so a Brief report leaves it out. Has names the last report with Replicas that
+	// the sender has got from the receiver.
 	Replicas Replicas
-	Hears    []raft.NodeID // the other brokers that answer its heartbeats, sorted
-	Clock    int64         // its system clock when it sent the report, in ms since 1970; 0: it does not tell
+	Brief    bool
+	Has      version
+}
+
+// version names a report.
+type version struct {
+	Process uint64 // raft.Host.Incarnation
+	Number  uint64 // grows with each change in this process, because reports can overtake each other
+}
+
+func (v *version) fields(f *peer.Fields) {
+	peer.Fixed64(f, &v.Process)
+	peer.Uint(f, &v.Number)
+}
+
+// heard is a process of a node.
+type heard struct {
+	node    raft.NodeID
+	process uint64 // 0: unknown
 }
 
 // Disk is a node's judgement of its own disk.
 type Disk struct {
 	Condition nodestate.Condition
-	Withdrawn bool // the node has left its Raft groups, and sends its clients away
 	// Slowest and Fastest are the times of its recent probes.
 	Slowest, Fastest time.Duration
 }
@@ -56,8 +76,7 @@ type Replicas struct {
 // differs reports whether the other nodes must hear of a change. Times of probes and clocks change
 // constantly, and can wait for the next report.
 func (r *Report) differs(o *Report) bool {
-	return r.Stage != o.Stage || r.Services != o.Services ||
-		r.Disk.Condition != o.Disk.Condition || r.Disk.Withdrawn != o.Disk.Withdrawn ||
+	return r.Stage != o.Stage || r.Services != o.Services || r.Disk.Condition != o.Disk.Condition ||
 		!maps.Equal(r.Replicas.OutOfService, o.Replicas.OutOfService) ||
 		!maps.Equal(r.Replicas.NotLed, o.Replicas.NotLed) || !slices.Equal(r.Hears, o.Hears)
 }
@@ -65,21 +84,25 @@ func (r *Report) differs(o *Report) bool {
 // Fields implements peer.Message. A reader skips the bytes after the fields that it knows, so a later
 // release can append fields.
 func (r *Report) Fields(f *peer.Fields) {
-	const groupBytes = 17 // at least
+	const groupBytes, heardBytes = 17, 9 // at least
 	f.Version(1)
-	peer.Fixed64(f, &r.Process)
-	peer.Uint(f, &r.Number)
+	r.fields(f)
 	peer.Byte(f, &r.Stage)
 	peer.Uint(f, &r.Services[0])
 	peer.Uint(f, &r.Services[1])
 	f.Str((*string)(&r.Disk.Condition))
-	f.Bool(&r.Disk.Withdrawn)
 	peer.Int(f, &r.Disk.Slowest)
 	peer.Int(f, &r.Disk.Fastest)
-	groupMap(f, &r.Replicas.OutOfService, groupBytes, func(*struct{}) {})
-	groupMap(f, &r.Replicas.NotLed, groupBytes+1, func(epoch *log.Epoch) { peer.Int(f, epoch) })
-	peer.List(f, &r.Hears, 1, func(node *raft.NodeID) { peer.Int(f, node) })
+	peer.List(f, &r.Hears, heardBytes, func(h *heard) {
+		peer.Int(f, &h.node)
+		peer.Fixed64(f, &h.process)
+	})
 	peer.Int(f, &r.Clock)
+	if f.Bool(&r.Brief); !r.Brief {
+		groupMap(f, &r.Replicas.OutOfService, groupBytes, func(*struct{}) {})
+		groupMap(f, &r.Replicas.NotLed, groupBytes+1, func(epoch *log.Epoch) { peer.Int(f, epoch) })
+	}
+	r.Has.fields(f)
 	f.Rest(new([]byte))
 }
 

@@ -49,11 +49,8 @@ type Reporter struct {
 
 // calls describes this node's calls to another.
 type calls struct {
-	underWay bool // one of Run
-	// The last call that was answered:
-	began   time.Time
-	number  uint64 // of this node's report
-	process uint64 // of the other node
+	underWay bool      // one of Run
+	began    time.Time // of the last one that was answered
 }
 
 // NewReporter returns a Reporter that answers the other nodes. Start Run as well.
@@ -61,7 +58,7 @@ func NewReporter(c Config) *Reporter {
 	r := &Reporter{config: c, table: c.Table, calls: map[raft.NodeID]calls{}}
 	peer.Handle(c.Peers, reportService, func(_ context.Context, from raft.NodeID, theirs Report) (Report, error) {
 		r.table.changeRow(from, func(known *row) { known.record(theirs, time.Now()) })
-		return r.own(), nil
+		return r.reportFor(from, true), nil
 	})
 	r.serve05()
 	return r
@@ -92,7 +89,12 @@ func (r *Reporter) Look() {
 	defer r.looking.Unlock()
 	t, replicas, voters := r.table, r.config.Replicas(), r.table.metadata.Voters()
 	t.change(func(s *state) { s.voters = voters })
-	hears := slices.DeleteFunc(r.others(), func(node raft.NodeID) bool { return !t.Hears(node) })
+	var hears []heard
+	for _, node := range r.others() {
+		if t.Hears(node) {
+			hears = append(hears, heard{node, t.links.Incarnation(node)})
+		}
+	}
 	t.changeRow(t.self, func(own *row) { own.Replicas, own.Hears = replicas, hears })
 }
 
@@ -124,7 +126,7 @@ func (r *Reporter) takeDue(now time.Time) (due []raft.NodeID) {
 		if len(own.Hears) < len(others) || !theirs.clock.IsZero() && theirs.clockLag(wall, now).Abs() > clockTolerance {
 			interval = doubtInterval
 		}
-		news := c.number != own.Number || c.process != t.links.Incarnation(node)
+		news := t.present(node).Has != own.version
 		if !c.underWay && (news || now.Sub(c.began) > interval-tickInterval/2) {
 			c.underWay = true
 			r.calls[node], due = c, append(due, node)
@@ -141,15 +143,19 @@ func (r *Reporter) note(node raft.NodeID, change func(*calls)) {
 	r.calls[node] = c
 }
 
-func (r *Reporter) own() Report {
-	own := r.table.row(r.table.self).Report
-	own.Clock = r.config.Now().UnixMilli()
+// reportFor returns this node's report for another. A node that is not heard is probably down. If not, it
+// gets the replicas in the answer to its own call.
+func (r *Reporter) reportFor(node raft.NodeID, isAnswer bool) Report {
+	t := r.table
+	own := t.row(t.self).Report
+	own.Clock, own.Has = r.config.Now().UnixMilli(), t.row(node).listed
+	own.Brief = t.row(node).Has == own.version || !isAnswer && !t.Hears(node)
 	return own
 }
 
 // exchange sends this node's report to another, and records the answer.
 func (r *Reporter) exchange(ctx context.Context, node raft.NodeID) {
-	own, began, process := r.own(), time.Now(), r.table.links.Incarnation(node)
+	own, began := r.reportFor(node, false), time.Now()
 	theirs, err := peer.Call(ctx, r.config.Peers, node, reportService, own)
 	record := func(known *row) { known.record(theirs, time.Now()) }
 	if errors.Is(err, peer.ErrNoService) {
@@ -165,7 +171,7 @@ func (r *Reporter) exchange(ctx context.Context, node raft.NodeID) {
 			known.clock = time.UnixMilli(theirs.Clock)
 		}
 	})
-	r.note(node, func(c *calls) { c.began, c.number, c.process = began, own.Number, process })
+	r.note(node, func(c *calls) { c.began = began })
 }
 
 // logChanges logs the beginning and the end of an isolation, and of a dispute about the clock. The disk's

@@ -50,7 +50,8 @@ func TestLateAnswerChangesNothing(t *testing.T) {
 		second.takeOut(group)
 		time.Sleep(tickInterval)
 		peer.Handle(second.links.Peers, reportService, func(context.Context, raft.NodeID, Report) (Report, error) {
-			answer := second.reporter.own()
+			answer := second.reporter.reportFor(1, true)
+			answer.Brief = false
 			second.takeOut()
 			time.Sleep(2 * tickInterval)
 			return answer, nil
@@ -62,23 +63,31 @@ func TestLateAnswerChangesNothing(t *testing.T) {
 
 func TestNodesAtRestSendLittle(t *testing.T) {
 	inWorld(t, 3, 3, func(w *world) {
-		var calls atomic.Int64
-		w.Lose = func(from, to raft.NodeID, _ uint8) error {
+		var calls, long atomic.Int64
+		w.Observe = func(from, to raft.NodeID, payload, answer []byte) {
 			if from == 1 && to == 2 {
 				calls.Add(1)
 			}
-			return nil
+			if len(payload)+len(answer) > 1000 {
+				long.Add(1)
+			}
 		}
 		inAMinute := func() int64 {
 			time.Sleep(restInterval + tickInterval/2)
 			calls.Store(0)
+			long.Store(0)
 			time.Sleep(time.Minute)
+			w.check(long.Load() == 0, "a list was sent again")
 			return calls.Load()
 		}
 		for id := range raft.NodeID(3) {
 			w.start(id+1, 0)
 		}
-		w.nodes[1].takeOut(group)
+		var many []raft.GroupID
+		for p := range int32(100) {
+			many = append(many, raft.GroupID{Partition: p})
+		}
+		w.nodes[1].takeOut(many...)
 		if n := inAMinute(); n != 6 {
 			w.t.Errorf("%d calls in a minute at rest", n)
 		}
@@ -87,6 +96,7 @@ func TestNodesAtRestSendLittle(t *testing.T) {
 		if n := inAMinute(); n != 60 {
 			w.t.Errorf("%d calls in a minute while a node is down", n)
 		}
+		w.check(w.nodes[2].OutOfService(1, many[99]), "a brief report has removed the list")
 	})
 }
 
@@ -110,12 +120,12 @@ func messages() []messagetest.Example {
 	return []messagetest.Example{
 		{
 			Name: "report",
-			Hex: "01100000000000000003010440" + "0468756e67010e0a" + "010100000000000000000000000000000004" +
-				"01000000000000000000000000000000000e12" + "020406d00f",
+			Hex: "01" + "100000000000000003" + "010440" + "0468756e670e0a" + "01040000000000000005" + "d00f" + "00" +
+				"010100000000000000000000000000000004" + "01000000000000000000000000000000000e12" + "000000000000000607",
 			Message: &Report{
-				Process: 1 << 60, Number: 3, Stage: Serving, Services: servicesOf([]uint8{2, 128 + 70}),
-				Disk:     Disk{Condition: nodestate.Hung, Withdrawn: true, Slowest: 7, Fastest: 5},
-				Replicas: Replicas{out, notLed}, Hears: []raft.NodeID{2, 3}, Clock: 1000,
+				version: version{1 << 60, 3}, Stage: Serving, Services: servicesOf([]uint8{2, 128 + 70}),
+				Disk:  Disk{Condition: nodestate.Hung, Slowest: 7, Fastest: 5},
+				Hears: []heard{{2, 5}}, Clock: 1000, Replicas: Replicas{out, notLed}, Has: version{6, 7},
 			},
 		},
 		{
@@ -132,7 +142,7 @@ func messages() []messagetest.Example {
 func TestMessages(t *testing.T) {
 	messagetest.Golden(t, messages())
 	messagetest.Garbage(t, map[peer.Message][]string{
-		new(Report):    {"", "01", "02100000000000000003", "0110000000000000000301044000000000ff"},
+		new(Report):    {"", "01", "02100000000000000003", "01100000000000000003010440000000ff"},
 		new(outages05): {"", "1000000000000000", "10000000000000000000000000000003"},
 	})
 }

@@ -48,6 +48,7 @@ type state struct {
 
 	noController time.Duration // for which this node has heard none
 	isolated     time.Duration
+	withdrawn    bool
 	stranded     bool // at the last tick it heard no majority, and led no partition
 
 	outages uint64 // the number of changes of any row's OutOfService
@@ -57,6 +58,7 @@ type state struct {
 type row struct {
 	Report
 	received time.Time // zero: never
+	listed   version   // of the report that Replicas is from
 
 	// clock is from the last answer. A call proves no time, because it may have waited in a socket.
 	clock    time.Time // zero: the node does not tell
@@ -80,7 +82,7 @@ type history struct {
 // NewTable returns a Table without reports. A Reporter fills it.
 func NewTable(links Links, metadata Metadata, image func() *cluster.Image) *Table {
 	t := &Table{self: links.Node(), links: links, metadata: metadata, image: image}
-	own := &row{Report: Report{Process: links.Incarnation(t.self), Number: 1}}
+	own := &row{Report: Report{version: version{links.Incarnation(t.self), 1}}}
 	t.state.Store(&state{rows: map[raft.NodeID]*row{t.self: own}})
 	return t
 }
@@ -128,6 +130,9 @@ func (t *Table) SetStage(stage Stage) { t.changeRow(t.self, func(r *row) { r.Sta
 // SetDisk puts the state of this node's disk into its report.
 func (t *Table) SetDisk(disk Disk) { t.changeRow(t.self, func(r *row) { r.Disk = disk }) }
 
+// SetWithdrawn says whether this node has left its Raft groups. The others learn that from the heartbeats.
+func (t *Table) SetWithdrawn(is bool) { t.change(func(s *state) { s.withdrawn = is }) }
+
 // Brokers returns the ids of all registered brokers, in any order.
 func (t *Table) Brokers() []raft.NodeID { return slices.Collect(maps.Keys(t.image().Brokers)) }
 
@@ -136,9 +141,15 @@ func (t *Table) OutagesVersion() uint64 { return t.state.Load().outages }
 
 // record stores the report of another node, unless a later one is known.
 func (r *row) record(report Report, now time.Time) {
-	if report.Process != r.Process || report.Number >= r.Number {
-		r.Report, r.received = report, now
+	if report.Process == r.Process && report.Number < r.Number {
+		return
 	}
+	if report.Brief {
+		report.Replicas = r.Replicas
+	} else {
+		r.listed = report.version
+	}
+	r.Report, r.received = report, now
 }
 
 // tick adds one tickInterval to all that lasts. leadsAny says whether this node leads a partition.
@@ -159,7 +170,7 @@ func (t *Table) tick(now time.Time, leadsAny func() bool) {
 		brokers := t.image().Brokers
 		for node, r := range s.rows {
 			if _, is := brokers[node]; !is && r.history != (history{}) { // it was removed, and may be added again
-				s.rows[node] = &row{Report: r.Report}
+				s.rows[node] = &row{Report: r.Report, listed: r.listed}
 			}
 		}
 		for node := range brokers {

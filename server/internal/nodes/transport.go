@@ -53,8 +53,9 @@ func (t *Transport) Offer() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.offered = true
-	for service, f := range t.handlers {
-		t.direct.Handle(service, f)
+	// The numbers with envelopes come first, or release 0.5 would stop sending envelopes to this process.
+	for _, service := range slices.Backward(slices.Sorted(maps.Keys(t.handlers))) {
+		t.direct.Handle(service, t.handlers[service])
 	}
 	t.reportServices()
 }

@@ -9,41 +9,14 @@ import (
 
 	"balsa/internal/peererr"
 	"balsa/raft"
-	"balsa/server/internal/nodes/nodestest"
 	"balsa/server/peer"
 )
 
-// end is the direct transport of a node, for which the test has the services of all nodes.
-type end struct {
-	links    nodestest.Node
-	services map[raft.NodeID]map[uint8]raft.Service
-}
-
-func (e end) Node() raft.NodeID { return e.links.Node() }
-
-func (e end) Handle(service uint8, f raft.Service) { e.services[e.Node()][service] = f }
-
-func (e end) Call(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
-	if !e.links.Alive(to) {
-		return nil, raft.ErrUnreachable
-	}
-	f := e.services[to][service]
-	if f == nil {
-		return nil, &raft.RemoteError{Text: fmt.Sprintf("no service %d on node %d", service, to)}
-	}
-	b, err := f(ctx, e.Node(), payload)
-	if err != nil {
-		return nil, &raft.RemoteError{Text: err.Error()}
-	}
-	return b, nil
-}
-
 func TestCallsGoAroundABrokenLink(t *testing.T) {
 	withThree(t, func(w *world) {
-		services, transports := map[raft.NodeID]map[uint8]raft.Service{}, map[raft.NodeID]*Transport{}
+		transports := map[raft.NodeID]*Transport{}
 		for _, n := range w.nodes[1:4] {
-			services[n.self] = map[uint8]raft.Service{}
-			transports[n.self] = NewTransport(end{n.links, services}, n.Table)
+			transports[n.self] = NewTransport(n.links, n.Table)
 		}
 		echo := func(_ context.Context, from raft.NodeID, b []byte) ([]byte, error) {
 			return fmt.Appendf(nil, "%s from %d", b, from), nil

@@ -41,17 +41,32 @@ func (t *Table) Reaches(node raft.NodeID) bool {
 // Route returns a node that hears a node which this one has not heard for a lasting time, or NoNode. Then
 // only one link is broken. Both its ends may go on leading partitions, and clients reach both.
 func (t *Table) Route(node raft.NodeID, now time.Time) raft.NodeID {
+	via, _ := t.witness(node, now)
+	return via
+}
+
+// witness returns the Route to a node, and the process that is heard there.
+func (t *Table) witness(node raft.NodeID, now time.Time) (via raft.NodeID, process uint64) {
 	s, via := t.state.Load(), raft.NoNode
 	if s.row(node).unheard < lasting || t.Hears(node) {
-		return via
+		return via, 0
 	}
-	for witness, r := range s.rows {
-		if (via == raft.NoNode || witness < via) && r.isRecent(now) && slices.Contains(r.Hears, node) &&
-			t.Hears(witness) {
-			via = witness
+	for other, r := range s.rows {
+		i := slices.IndexFunc(r.Hears, func(h heard) bool { return h.node == node })
+		if i >= 0 && (via == raft.NoNode || other < via) && r.isRecent(now) && t.Hears(other) {
+			via, process = other, r.Hears[i].process
 		}
 	}
-	return via
+	return via, process
+}
+
+// Process returns the latest known process of a node, see raft.Host.Incarnation. A node may restart while
+// its link is broken.
+func (t *Table) Process(node raft.NodeID) uint64 {
+	if _, process := t.witness(node, time.Now()); process != 0 {
+		return process
+	}
+	return t.links.Incarnation(node)
 }
 
 // Routed returns the nodes that have a Route, sorted.
@@ -89,7 +104,7 @@ func (t *Table) Serves(node raft.NodeID, service uint8) bool {
 
 // present returns the row of a node, unless its report is from an earlier process.
 func (t *Table) present(node raft.NodeID) *row {
-	if r := t.row(node); r.Process == t.links.Incarnation(node) {
+	if r := t.row(node); r.Process == t.Process(node) {
 		return r
 	}
 	return &unknown
@@ -133,7 +148,7 @@ func (t *Table) HearsController() bool {
 }
 
 // Withdrawn reports whether this node has left its Raft groups because its disk is broken.
-func (t *Table) Withdrawn() bool { return t.row(t.self).Disk.Withdrawn }
+func (t *Table) Withdrawn() bool { return t.state.Load().withdrawn }
 
 // SendsClientsAway reports whether this node is Withdrawn, or the cluster refuses its data directory. It
 // stores no metadata then.
@@ -184,16 +199,19 @@ func (t *Table) IsSlow(fastest time.Duration, was bool, now time.Time) bool {
 		fastest *= 2
 	}
 	compared, faster := 0, 0
-	for _, r := range t.state.Load().rows {
+	for node, r := range t.state.Load().rows {
 		theirs := r.Disk.Slowest
 		if was {
 			theirs = r.Disk.Fastest
 		}
-		if !r.isRecent(now) || r.Disk.Condition.Broken() || r.Disk.Slowest == 0 {
-			continue
-		}
-		if compared++; theirs*slowFactor <= fastest {
-			faster++
+		switch {
+		case !r.isRecent(now) && node != t.self && t.Hears(node):
+			compared++ // its next report may show a disk that is as slow
+		case !r.isRecent(now), r.Disk.Condition.Broken(), r.Disk.Slowest == 0:
+		case theirs*slowFactor <= fastest:
+			compared, faster = compared+1, faster+1
+		default:
+			compared++
 		}
 	}
 	return fastest >= SlowLimit && 2*faster > compared
@@ -210,7 +228,7 @@ func (t *Table) ShouldWithdraw(now time.Time) bool {
 	voters, working := t.metadata.Voters(), 0
 	for _, v := range voters {
 		quick := t.row(v).isRecent(now) && t.row(v).Disk.Slowest < quickLimit
-		if !t.Disk(v, now).Broken() && (own.Withdrawn || quick) {
+		if !t.Disk(v, now).Broken() && (t.Withdrawn() || quick) {
 			working++
 		}
 	}

@@ -29,7 +29,7 @@ func TestIsolation(t *testing.T) {
 			{"its last partition stops", func() { n.leads.Store(false) }, tickInterval, true, false, true},
 			{"that lasts", func() {}, lasting, true, true, true},
 			{"the majority returns", func() { w.Cut(3) }, 0, false, false, false},
-			{"it withdraws", func() { n.SetDisk(Disk{Withdrawn: true}) }, 0, true, true, true},
+			{"it withdraws", func() { n.SetWithdrawn(true) }, 0, true, true, true},
 		} {
 			step.change()
 			time.Sleep(step.wait)
@@ -118,6 +118,24 @@ func TestDiskReportsExpire(t *testing.T) {
 		state := w.nodes[1].State(2, time.Now())
 		w.check(state.Disk == nodestate.Healthy && !state.DownSince.IsZero(), "the disk of a dead node is known")
 		w.check(w.nodes[2].Disk(2, time.Now()) == nodestate.Full, "the node has forgotten its own disk")
+	})
+}
+
+func TestSlowNeedsMostNodesThatAreHeard(t *testing.T) {
+	withThree(t, func(w *world) {
+		n := w.nodes[1]
+		w.nodes[2].SetDisk(Disk{Slowest: time.Millisecond})
+		w.nodes[3].SetDisk(Disk{Slowest: SlowLimit / 2})
+		time.Sleep(2 * restInterval)
+		for _, r := range w.nodes[2:4] {
+			r.stop()
+		}
+		n.stop()
+		time.Sleep(reportAge)
+		n.reporter.exchange(w.t.Context(), 2)
+		w.check(!n.IsSlow(SlowLimit, false, time.Now()), "slow by the report of one node")
+		w.Kill(3)
+		w.check(n.IsSlow(SlowLimit, false, time.Now()), "not slow beside the only other node")
 	})
 }
 

@@ -106,8 +106,8 @@ func (s *forwardedServer) serve(ctx context.Context, _ raft.NodeID, q sqsRequest
 			cancel.(context.CancelFunc)()
 		}
 		return response, nil
-	case s.nodes.Stage(s.node) != nodes.Serving:
-		return response, errors.New("the node is starting or stopping")
+	case s.nodes.Stage(s.node) == nodes.Starting:
+		return response, errors.New("the node is starting")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
