@@ -14,7 +14,7 @@ import (
 
 // save moves the files of a run to a place that outlives the session.
 func (s *session) save(r *run, suffix string) director.Dir {
-	dir := filepath.Join(s.out, fmt.Sprint("seed-", r.plan.Seed, ".", r.plan.Order, suffix))
+	dir := filepath.Join(s.out, fmt.Sprint(strings.ReplaceAll(r.name(), " ", "-"), ".", r.plan.Order, suffix))
 	err := os.RemoveAll(dir)
 	if err == nil {
 		err = os.CopyFS(dir, os.DirFS(string(r.dir)))

@@ -4,6 +4,7 @@
 //	make sim                         new seeds
 //	make sim SEED=7                  one seed, ten times
 //	make planted                     does each planted fault fail its checks?
+//	make crash                       scenarios with real processes
 //	make sim SIMFLAGS=-scale         how do the costs grow with the number of nodes?
 package main
 
@@ -54,6 +55,8 @@ type flags struct {
 	outages, distant bool
 	mistakes         bool
 	real             string
+	rounds           int
+	lasts            time.Duration
 	scale            bool
 	nodes            string
 	replicas         int
@@ -65,11 +68,14 @@ func main() {
 	flag.Uint64Var(&f.seed, "seed", 0, "run this seed again and again")
 	flag.StringVar(&f.plan, "plan", "", "run the plan in this `file` again and again")
 	flag.Uint64Var(&f.first, "from", 0, "the first seed (default: a random one)")
-	flag.IntVar(&f.count, "count", 0, "number of runs (default: 300 seeds, or one plan 10 times)")
+	flag.IntVar(&f.count, "count", 0,
+		"number of runs (default: 300 seeds, one plan 10 times, or each scenario once)")
 	flag.StringVar(&f.undone, "undone", "", "plant and find the faults in test/sim/undone that match this `pattern`")
 	flag.BoolVar(&f.savePlan, "save-plan", false, "with -undone: search the seeds for a plan that finds the fault")
 	flag.BoolVar(&f.cases, "cases", false, "run the plans in test/sim/cases, which have shown faults")
-	flag.StringVar(&f.real, "real", "", "run the `streams` or the `queues` of the plans against real processes")
+	flag.StringVar(&f.real, "real", "", "run these suites or `scenarios` with real processes, as in eos,kill-one")
+	flag.IntVar(&f.rounds, "rounds", 10, "with -real: rounds of faults in each scenario")
+	flag.DurationVar(&f.lasts, "for", 0, "with -real: go on with further seeds until this time has passed")
 	flag.BoolVar(&f.scale, "scale", false, "measure traffic, memory and recovery of clusters of several sizes")
 	flag.StringVar(&f.nodes, "nodes", "3,6,9,15", "the `sizes` of the clusters of -scale")
 	flag.IntVar(&f.replicas, "replicas", 300, "replicas on each node, for -scale")
@@ -97,14 +103,20 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 	if s.root, err = harness.Root(); err != nil {
 		return err
 	}
-	// bbolt's files are real. In memory their fsyncs cost nothing.
-	if s.scratch, err = os.MkdirTemp("/dev/shm", "balsa-sim-"); err != nil {
+	// bbolt's files are real. In memory their fsyncs cost nothing. Real processes get a real disk.
+	if f.real == "" {
+		s.scratch, _ = os.MkdirTemp("/dev/shm", "balsa-sim-")
+	}
+	if s.scratch == "" {
 		if s.scratch, err = os.MkdirTemp("", "balsa-sim-"); err != nil {
 			return err
 		}
 	}
 	defer os.RemoveAll(s.scratch)
 	f.first = cmp.Or(f.first, 1_000_000+rand.Uint64N(1<<40))
+	if f.real != "" {
+		return s.real(ctx, f)
+	}
 	if f.undone != "" {
 		return s.undone(ctx, f)
 	}
@@ -118,13 +130,6 @@ func (s *session) main(ctx context.Context, f flags) (err error) {
 	plans, err := s.plans(f)
 	if err != nil {
 		return err
-	}
-	if f.real != "" {
-		with, err := s.withProcesses()
-		if err != nil {
-			return err
-		}
-		return s.search(ctx, with, plans, true)
 	}
 	binary, err := s.build(nil, f.race)
 	if err != nil {
@@ -158,10 +163,6 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	switch {
 	case f.cases:
 		return s.cases()
-	case f.real != "" && f.seed != 0:
-		return realPlans(f.real, f.seed, 1)
-	case f.real != "":
-		return realPlans(f.real, f.first, cmp.Or(f.count, 10))
 	case f.plan != "":
 		var err error
 		if p, err = director.ReadPlan(f.plan); err != nil {
@@ -184,8 +185,9 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	return repeat(p, cmp.Or(f.count, 10)), nil
 }
 
-// search runs plans until one fails, and explains that. With all it runs all of them.
-func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.Plan], all bool) error {
+// search runs plans until one fails, and explains that. With all it runs all of them. It also fails
+// if no run covers one of the goals.
+func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.Plan], all bool, goals ...string) error {
 	var sum summary
 	var failed *run
 	began := time.Now()
@@ -198,9 +200,15 @@ func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.
 		} else if s.keep {
 			s.save(r, "-passed")
 		}
+		if r.plan.Scenario != "" {
+			fmt.Printf("%s has ended after %v\n", r.name(), r.Duration.Round(time.Second))
+		}
 	}
 	sum.print(time.Since(began))
-	if missing := sum.uncovered(); failed == nil && len(missing) > 0 && s.with == "" && len(sum.seeds) >= enoughRuns {
+	if s.with == "" && len(sum.seeds) >= enoughRuns && sum.cpu > 0 { // only simulated runs count their processor time
+		goals = append(goals, everything()...)
+	}
+	if missing := sum.uncovered(goals); failed == nil && ctx.Err() == nil && len(missing) > 0 {
 		return fmt.Errorf("the runs prove too little, because they lack this: %s", strings.Join(missing, "; "))
 	}
 	if failed == nil {
@@ -212,9 +220,13 @@ func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.
 	return errors.New("a promise is broken")
 }
 
+func (r *run) name() string {
+	return strings.TrimSpace(fmt.Sprint(r.plan.Scenario, " seed ", r.plan.Seed))
+}
+
 // headline describes a failed run in one line.
 func (r *run) headline() string {
 	v := r.Violations[0]
 	text := strings.Join(strings.Fields(v.Text), " ")
-	return fmt.Sprintf("seed %d, order %d: %s at %.3f s: %.300s", r.plan.Seed, r.plan.Order, v.Kind, v.At.Seconds(), text)
+	return fmt.Sprintf("%s, order %d: %s at %.3f s: %.300s", r.name(), r.plan.Order, v.Kind, v.At.Seconds(), text)
 }

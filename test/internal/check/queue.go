@@ -70,7 +70,7 @@ func (q Queue) Check(events []*history.Event, r *Report) {
 	}
 	if q.Strict {
 		checkDeadLetters(of(events, history.Dead), known, r)
-		checkMessageIDs(events, r)
+		checkMessageIDs(events, known, r)
 	}
 	checkTallies(of(events, history.Tally), r)
 }

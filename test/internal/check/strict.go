@@ -92,10 +92,11 @@ func checkDeadLetters(deaths []*history.Event, known *records, r *Report) {
 }
 
 // checkMessageIDs checks that SQS gives all clients the same MessageId for a message.
-func checkMessageIDs(events []*history.Event, r *Report) {
+func checkMessageIDs(events []*history.Event, known *records, r *Report) {
 	first := map[string]string{}
 	for _, e := range events {
-		if first[e.ID] = cmp.Or(first[e.ID], e.MessageID); e.MessageID != "" && e.MessageID != first[e.ID] {
+		first[e.ID] = cmp.Or(first[e.ID], e.MessageID)
+		if e.MessageID != "" && e.MessageID != first[e.ID] && !known.storedAgain[e.ID] {
 			r.Add(Doubled, e, "%s is stored as %s and as %s", e.ID, first[e.ID], e.MessageID)
 		}
 	}

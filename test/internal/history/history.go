@@ -92,6 +92,9 @@ const (
 	Deny   Op = "deny" // the node in Key has answered the request in Label as if the thing did not exist
 )
 
+// Reached says that a run has reached the state in Label, which some plans need to prove anything.
+const Reached Op = "reached"
+
 // Other is an event that is only checked for its outcome. Label says what it is.
 const Other Op = "other"
 

@@ -43,6 +43,13 @@ type Result struct {
 	// reached.
 	Covered  map[string]int
 	Duration time.Duration // until the clients have ended
+	Outages  []Outage      `json:",omitempty"` // of the faults of nodes in a scenario
+}
+
+// Outage is the time from the start of a fault until the clients made progress again.
+type Outage struct {
+	Fault  plan.StepKind
+	Lasted time.Duration
 }
 
 // Director runs one plan.
@@ -52,6 +59,7 @@ type Director struct {
 	// OnLoad is called when the load begins. It may be nil.
 	OnLoad func()
 
+	ctx     context.Context      //nolint:containedctx // of Run
 	works   map[string]work.Work // by topic
 	scratch scratchTopics
 	nodes   sync.Mutex // held while a node is drained, added or removed
@@ -97,6 +105,7 @@ func (d *Director) Result() Result {
 // Run carries the plan out on a cluster whose nodes were started. It ends the clients and leaves
 // the nodes running. It reports whether the cluster has healed.
 func (d *Director) Run(ctx context.Context) (healed bool) {
+	d.ctx = ctx
 	d.Env.Begin(ctx)
 	var err error
 	d.Env.Administer("admin", func(c *work.Client) { err = d.direct(c) })
@@ -116,7 +125,9 @@ func (d *Director) Run(ctx context.Context) (healed bool) {
 	check.Denials(events, &report)
 	check.Errors(events, d.Env.Plan.Calm(), &report)
 	for _, e := range events {
-		if e.Op != history.Other {
+		if e.Op == history.Reached {
+			d.Cover("reached", e.Label)
+		} else if e.Op != history.Other {
 			d.Cover("client", fmt.Sprint(e.Op, " ", e.Outcome))
 		}
 	}
@@ -134,7 +145,9 @@ func (d *Director) direct(c *work.Client) error {
 	if err != nil {
 		return err
 	}
-	d.load()
+	if err := d.load(c); err != nil {
+		return err
+	}
 	d.Cluster.Note("all faults have ended")
 	if err := d.AwaitHealth(c); err != nil {
 		return err
@@ -177,7 +190,7 @@ func (d *Director) create(c *work.Client) error {
 }
 
 // load runs the clients and the steps, and returns when all faults have ended.
-func (d *Director) load() {
+func (d *Director) load(c *work.Client) error {
 	if a := d.Env.Plan.Archive; a != nil {
 		time.Sleep(a.Warmup)
 	} else if at := d.Env.Plan.TickAt; at > 0 {
@@ -191,15 +204,25 @@ func (d *Director) load() {
 	for _, w := range d.works {
 		w.Start()
 	}
-	var steps sync.WaitGroup
-	for _, s := range d.Env.Plan.Steps {
-		steps.Go(func() {
+	if d.Env.Plan.Scenario != "" {
+		return d.takeRounds(c)
+	}
+	wait := d.takeAll(d.Env.Plan.Steps)
+	time.Sleep(d.Env.Plan.Duration)
+	wait()
+	return nil
+}
+
+// takeAll takes each step at its time from now on. wait returns when all have ended.
+func (d *Director) takeAll(steps []plan.Step) (wait func()) {
+	var taking sync.WaitGroup
+	for _, s := range steps {
+		taking.Go(func() {
 			time.Sleep(s.At)
 			d.take(s)
 		})
 	}
-	time.Sleep(d.Env.Plan.Duration)
-	steps.Wait()
+	return taking.Wait
 }
 
 // finish finishes all works at the same time.

@@ -1,6 +1,7 @@
 package director
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,9 @@ func (d *Director) changeNodes(c *work.Client, s plan.Step, random *rand.Rand) (
 		nodes = nodes[1:] // clients and new nodes need one of the addresses that they were given
 	}
 	node := nodes[random.IntN(len(nodes))]
+	if s.Target == plan.Controller {
+		node = cmp.Or(d.roleOf(s), node)
+	}
 	d.Cluster.Note("drains node %d", node)
 	if err := c.Await("cordon", func(ctx context.Context) error { return cluster.Cordon(ctx, node, true) }); err != nil {
 		return true, err

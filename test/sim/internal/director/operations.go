@@ -76,6 +76,13 @@ func (d *Director) move(c *work.Client, s plan.Step, random *rand.Rand) error {
 	if err := work.OperatorOf(c.Kafka()).Move(c.Ctx, moves); err != nil {
 		return err
 	}
+	if s.Kind == plan.Reassign && s.Value == plan.Cancelled {
+		time.Sleep(s.For)
+		for i := range moves {
+			moves[i].To = nil
+		}
+		return work.OperatorOf(c.Kafka()).Move(c.Ctx, moves) // it fails for a move that has ended
+	}
 	var set kadm.TopicsSet
 	set.Add(topic, partitions...)
 	_, err := c.Admin().ElectLeaders(c.Ctx, kadm.ElectPreferredReplica, set)

@@ -52,14 +52,23 @@ func (d *Director) take(s plan.Step) {
 	defer d.stay(s, nodes)()
 	d.Cluster.Note("begins at nodes %v: %v", nodes, s)
 	heal := d.Cluster.Inflict(s, nodes)
+	began := d.Env.History.Now()
 	release()
 	var inquiry sync.WaitGroup
 	defer inquiry.Wait()
 	inquiry.Go(func() { d.inquire(s, nodes) })
+	if s.UntilFailover {
+		d.measureOutage(s, began)
+	} else if s.Round > 0 && len(nodes) > 0 {
+		defer d.measureOutage(s, began)
+	}
 	time.Sleep(s.For)
 	d.Cluster.Note("ends at nodes %v: %s", nodes, s.Kind)
 	if heal() {
 		d.Cover("fault", string(s.Kind))
+		if s.Round > 0 {
+			d.Cover("fault", s.KindAndTarget())
+		}
 	}
 }
 
@@ -83,6 +92,10 @@ func (d *Director) nodeIDs() (ids []int32) {
 func (d *Director) targets(s plan.Step, actor int32, random *rand.Rand) []int32 {
 	among := d.nodeIDs()
 	switch replicas := d.Cluster.Replicas(s.Topic, d.partitionOf(s)); {
+	case s.Target == plan.GroupCoordinator || s.Target == plan.TransactionCoordinator:
+		if node := d.roleOf(s); node != 0 {
+			return []int32{node}
+		}
 	case s.Target == plan.Client:
 		return nil
 	case s.Target == plan.AllNodes:

@@ -46,6 +46,14 @@ const (
 	SQS           Option = "sqs"            // clients of SQS are among the senders and workers
 )
 
+// The options that only scenarios have.
+const (
+	// Strict adds the checks that hold only without retention, expiry and the operations that remove records.
+	Strict     Option = "strict"
+	HalfStatic Option = "half-static" // every second member is Static
+	Twins      Option = "twins"       // a sender sends each message over two connections at once
+)
+
 // StepKind is a fault, or an operation by a person.
 type StepKind string
 
@@ -195,6 +203,10 @@ const (
 	FirstReplica  Target = "the first replica" // the one with the lowest id
 	SecondReplica Target = "the second replica"
 	Numbered      Target = "node" // the one whose id is Step.Value
+
+	Controller             Target = "the controller"
+	GroupCoordinator       Target = "the group's coordinator"
+	TransactionCoordinator Target = "a transaction coordinator" // of a client with Step.Role
 )
 
 // Moment is a state of a node in which a fault does the most harm.

@@ -15,7 +15,9 @@ import (
 type Plan struct {
 	// About names the fault that a plan in test/sim/cases has shown.
 	About string `json:",omitempty"`
-	Seed  uint64
+	// Scenario names the Scenario that has made the plan. Its steps have rounds, and its load lasts as long as they.
+	Scenario string `json:",omitempty"`
+	Seed     uint64
 	// Order seeds what the plan leaves open: the order of goroutines, the delay of each packet, the
 	// choices of the clients.
 	Order uint64
@@ -60,6 +62,8 @@ type Work struct {
 	Partitions int
 	Pace       time.Duration // the mean time between two operations of a client
 	With       []Option
+	// Crowd multiplies the clients that write, copy or work. The producers of a crowd send more at a time.
+	Crowd int `json:",omitempty"`
 }
 
 // Has reports whether the work has an option.
@@ -67,8 +71,10 @@ func (w *Work) Has(o Option) bool { return slices.Contains(w.With, o) }
 
 // Step is a fault, or an operation by a person.
 type Step struct {
-	At     time.Duration
-	When   Moment // after At; empty: at once
+	// Round counts from 1 in a scenario. A round begins when the one before has ended and the cluster is healthy.
+	Round  int           `json:",omitempty"`
+	At     time.Duration // after the start of the load, or of the round
+	When   Moment        // after At; empty: at once
 	Kind   StepKind
 	Target Target
 	Topic  string        // of a work: where the target is, or what the operation changes
@@ -76,7 +82,21 @@ type Step struct {
 	Value  int64         // see the StepKind
 	Lost   Objects       `json:",omitempty"` // for LoseObjects
 	Seed   uint64        // for the choices that depend on the state of the cluster
+
+	// Role begins the name of the client that is the target, or whose coordinator is. Only scenarios have it.
+	Role string `json:",omitempty"`
+	// UntilFailover lets For count from when the clients make progress again.
+	UntilFailover bool `json:",omitempty"`
 }
+
+// The values of steps that only scenarios have.
+const (
+	Replaced  = 1 // of a client's Pause: a successor starts at once, and the client is killed soon after it goes on
+	Cancelled = 1 // of a Reassign: it is cancelled after Step.For
+)
+
+// CopyOf returns the output of a Pipeline.
+func CopyOf(topic string) string { return topic + ".copy" }
 
 // Founders returns how many nodes form the cluster at its first start.
 func (p *Plan) Founders() int {
@@ -124,8 +144,14 @@ func (p *Plan) Skew() (skew time.Duration) {
 	return skew
 }
 
+// KindAndTarget names a fault in director.Result.Covered.
+func (s Step) KindAndTarget() string { return fmt.Sprintf("%s of %s", s.Kind, s.Target) }
+
 func (s Step) String() string {
 	text := fmt.Sprintf("at %v", s.At)
+	if s.Round > 0 {
+		text += fmt.Sprintf(" of round %d", s.Round)
+	}
 	if s.When != "" {
 		text += fmt.Sprintf(", at the next %s", s.When)
 	}

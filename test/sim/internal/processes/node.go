@@ -31,13 +31,26 @@ type node struct {
 
 // CanTake reports whether real processes can take a step.
 func CanTake(s plan.Step) bool {
-	faults := []plan.StepKind{plan.Kill, plan.PowerCut, plan.Restart, plan.Pause, plan.SlowDisk, plan.FailDisk, plan.LoseDisk}
-	return !s.Kind.IsFault() || s.Target != plan.Client && slices.Contains(faults, s.Kind)
+	faults := []plan.StepKind{plan.Kill, plan.PowerCut, plan.Pause}
+	if s.Target != plan.Client {
+		faults = append(faults, plan.Restart, plan.SlowDisk, plan.FailDisk, plan.LoseDisk)
+	}
+	return !s.Kind.IsFault() || slices.Contains(faults, s.Kind)
 }
 
 // Inflict implements director.Cluster.
 func (c *cluster) Inflict(s plan.Step, nodes []int32) (heal func() (fired bool)) {
 	var healers []func()
+	if s.Target == plan.Client {
+		if heal := c.inflictOnClient(s); heal != nil {
+			healers = append(healers, heal)
+		}
+	}
+	if len(nodes) > 1 && (s.Kind == plan.Kill || s.Kind == plan.PowerCut) {
+		for _, id := range nodes { // all stop at the same moment
+			c.all()[id-1].signal(syscall.SIGSTOP)
+		}
+	}
 	for _, id := range nodes {
 		if heal := c.all()[id-1].inflict(s); heal != nil {
 			healers = append(healers, heal)
@@ -76,8 +89,11 @@ func (n *node) inflict(s plan.Step) (heal func()) {
 	n.end()
 	switch {
 	case s.Kind == plan.PowerCut && n.disk != nil:
-		_, err := n.disk.Crash(int(s.Seed%101), s.Seed)
-		n.cluster.must(err)
+		seed := s.Seed + uint64(n.ID) // each disk keeps other pages
+		loss, err := n.disk.Crash(int(seed*37%101), seed)
+		if n.cluster.must(err); loss.PagesLost > 0 {
+			n.cluster.Cover("reached", plan.LostPages)
+		}
 		n.cluster.must(n.disk.Mount())
 	case s.Kind == plan.LoseDisk:
 		n.cluster.must(os.RemoveAll(n.DataDir))
@@ -93,6 +109,13 @@ func (n *node) signal(s syscall.Signal) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.Running() && n.Signal(s) == nil
+}
+
+// freeze returns when the process has stopped.
+func (n *node) freeze() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.Running() && n.Pause() == nil
 }
 
 func (n *node) trouble(how string) (heal func()) {
@@ -114,7 +137,8 @@ func (n *node) trouble(how string) (heal func()) {
 
 func (n *node) healDisk() {
 	if n.troubled {
-		n.troubled, n.expected = false, n.Running()
+		// A node may end if its disk fails while it starts. In a scenario it has started before.
+		n.troubled, n.expected = false, n.Running() || n.cluster.Env.Plan.Scenario != ""
 		n.cluster.must(n.disk.Ail("heal"))
 	}
 }

@@ -1,6 +1,5 @@
 // Package processes runs a plan against real processes. They show what the simulation cannot: the
-// kernel, sendfile, and a power cut under bbolt's files. The network and the clocks have no faults
-// here, and no step waits for its moment.
+// kernel, sendfile, and a power cut under bbolt's files. The network and the clocks have no faults here.
 package processes
 
 import (
@@ -11,15 +10,16 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/platform"
 	"balsa/internal/testenv"
 	"balsa/test/harness"
 	"balsa/test/internal/check"
+	"balsa/test/internal/distance"
 	"balsa/test/internal/history"
 	"balsa/test/internal/lossy"
 	"balsa/test/sim/internal/director"
@@ -36,9 +36,11 @@ type cluster struct {
 	harness *harness.Cluster
 	admin   *kadm.Client
 
-	mu    sync.Mutex // guards the fields below, and harness
-	nodes []*node    // also removed ones
-	ran   int        // clients
+	ran atomic.Int64 // clients
+
+	mu      sync.Mutex // guards the fields below, and harness
+	nodes   []*node    // also removed ones
+	clients []*client
 }
 
 // Run runs the plan in dir with a binary of balsa, and writes the result there. lossyFS is a program
@@ -48,14 +50,24 @@ func Run(ctx context.Context, dir director.Dir, binary, lossyFS string) (err err
 	if err != nil {
 		return err
 	}
-	c := &cluster{dir: dir, lossyFS: lossyFS}
+	c := &cluster{dir: dir}
+	if p.Has(plan.PowerCut) || p.Has(plan.SlowDisk) || p.Has(plan.FailDisk) {
+		c.lossyFS = lossyFS // the other plans use the kernel's own file system
+	}
 	env := &work.Env{Plan: p, History: history.New(), Cluster: c}
 	c.Director = &director.Director{Env: env, Cluster: c}
 	if c.out, err = os.Create(dir.LogFile()); err != nil {
 		return err
 	}
 	defer c.out.Close()
-	if c.harness, err = harness.New(harness.Options{Binary: binary, Dir: string(dir), Nodes: p.Nodes, SQS: true}); err != nil {
+	options := harness.Options{Binary: binary, Dir: string(dir), Nodes: p.Nodes, SQS: true}
+	if p.Settings.Distance > 0 {
+		network := distance.New()
+		defer network.Close()
+		network.Set(distance.Layout{RoundTrip: 2 * p.Settings.Distance})
+		options.Prepare = network.Separate
+	}
+	if c.harness, err = harness.New(options); err != nil {
 		return err
 	}
 	defer c.close()
@@ -110,6 +122,9 @@ func flags(p *plan.Plan, node int32) []string {
 		fmt.Sprint("--group-consumer-session-timeout=", c.ConsumerSession),
 		fmt.Sprint("--group-consumer-heartbeat-interval=", c.ConsumerHeartbeat),
 	}
+	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.When == plan.Compacting }) {
+		flags = append(flags, "--log-cleaner-io-max-bytes-per-second=1500000") // so that Await can meet a compaction
+	}
 	if c.Rack != "" {
 		flags = append(flags, "--rack="+c.Rack, "--replica-selector-class="+c.ReplicaSelector)
 	}
@@ -152,27 +167,16 @@ func (c *cluster) Nodes() (nodes []work.Node) {
 	return nodes
 }
 
-func (c *cluster) RunClient(ctx context.Context, name, _ string, p work.Program) {
-	c.mu.Lock()
-	c.ran++
-	name = fmt.Sprint(name, ".", c.ran)
-	c.mu.Unlock()
-	p(ctx, name, platform.OS().Dial)
-}
-
 func (c *cluster) Acknowledged(*history.Event) {}
 
 func (c *cluster) Asks(int32, [16]byte, int32) (refused func()) { return func() {} }
-
-func (c *cluster) Await(plan.Moment, string, time.Duration) (node int32, release func()) {
-	return 0, func() {}
-}
 
 func (c *cluster) Replicas(topic string, partition int32) []int32 {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	metadata, _ := c.admin.Metadata(ctx, topic) // without an answer a fault hits any node
 	p := metadata.Topics[topic].Partitions[partition]
+	p.Replicas = slices.Clone(p.Replicas)
 	if i := slices.Index(p.Replicas, p.Leader); i > 0 {
 		p.Replicas[0], p.Replicas[i] = p.Replicas[i], p.Replicas[0]
 	}

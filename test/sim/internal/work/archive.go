@@ -34,7 +34,7 @@ func (t topic) startRereader(name string) {
 	}
 	t.writers(1, "rereader", func(c *Client) {
 		const turn = 3 * time.Second
-		for process, pass := c.Name, 1; c.sleep(turn/2+rand.N(turn)) && c.History.Now()+turn < c.loadEnd; pass++ {
+		for process, pass := c.Name, 1; c.sleep(turn/2+rand.N(turn)) && c.loads(turn); pass++ {
 			c.Name = fmt.Sprint(process, "/", pass) // the check expects each reader to begin at the start
 			clear(c.lastRead)
 			kafka := c.connect(c.consumerOptions(name)...)
@@ -64,7 +64,7 @@ func (t topic) readRestored(c *Client, name string) error {
 	return inOrder(
 		func() error { return c.Await("find the end of "+name, noteEnds) },
 		func() error { return t.sealWith(c, name, key) },
-		func() error { return t.readUpTo(c, name, key) },
+		func() error { return t.readUpTo(c, name, key, "") },
 	)
 }
 

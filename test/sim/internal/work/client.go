@@ -29,6 +29,7 @@ type Client struct {
 	Name string // of the process
 
 	machine string // the same for the next process
+	static  bool   // it is a static member of its group
 	dial    platform.Dial
 	kafka   *kgo.Client // see Kafka
 	made    int         // IDs
@@ -119,7 +120,7 @@ func (c *Client) next() bool {
 	if c.proving {
 		return !c.proven && c.sleep(200*time.Millisecond)
 	}
-	if c.History.Now()+pause < c.loadEnd {
+	if c.loads(pause) {
 		return c.sleep(pause)
 	}
 	select {

@@ -1,19 +1,25 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol/queue"
 	"balsa/test/internal/history"
+	"balsa/test/sim/internal/plan"
 )
 
 // longAgo is the Begin of a delivery whose lock may be older than the call that returns it.
 const longAgo = time.Nanosecond
+
+// clockError is how much earlier than computed a lock may end.
+const clockError = 20 * time.Millisecond
 
 // queueReceiver is package queue.
 type queueReceiver struct {
@@ -97,18 +103,24 @@ type shareReceiver struct {
 	results map[int32]error      // of the current acknowledgements, by partition
 	fetched map[[2]int64]arrival // the latest delivery of each record, by partition and offset
 	answers map[int32]time.Time  // when the latest result of each partition came
+	fetches map[int32]exchange   // the latest one that each broker has answered
 }
 
 // arrival is a delivery that has reached the client.
 type arrival struct {
 	count int
 	at    time.Time
+	asked time.Duration // its lock has begun after this time of the history; 0: unknown
 }
+
+// exchange is a request with its answer, in the times of the history.
+type exchange struct{ sent, answered time.Duration }
 
 func newShareReceiver(c *Client, group string, options ...kgo.Opt) receiver {
 	d := &shareReceiver{
 		client: c, group: group,
 		results: map[int32]error{}, fetched: map[[2]int64]arrival{}, answers: map[int32]time.Time{},
+		fetches: map[int32]exchange{},
 	}
 	d.kafka = c.connect(append(options, kgo.ShareGroup(group), kgo.ConsumeTopics(c.Topic), kgo.FetchMaxWait(time.Second),
 		kgo.ShareAckCallback(d.acknowledged), kgo.WithHooks(d))...)
@@ -122,6 +134,11 @@ func (d *shareReceiver) receive(_ int, wait time.Duration) (deliveries []deliver
 	for r := range fetches.RecordsAll() {
 		e := eventOf(history.Receive, r)
 		e.Begin, e.Group, e.Count = longAgo, d.group, int(r.DeliveryCount())
+		d.mu.Lock()
+		if a := d.fetched[[2]int64{int64(r.Partition), r.Offset}]; a.asked > 0 && a.count == e.Count {
+			e.Expiry = a.asked + visibility - clockError
+		}
+		d.mu.Unlock()
 		deliveries = append(deliveries, delivery{e, r})
 	}
 	if err = fetches.Err(); errors.Is(err, context.DeadlineExceeded) {
@@ -134,7 +151,24 @@ func (d *shareReceiver) receive(_ int, wait time.Duration) (deliveries []deliver
 func (d *shareReceiver) OnFetchRecordBuffered(r *kgo.Record) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.fetched[[2]int64{int64(r.Partition), r.Offset}] = arrival{int(r.DeliveryCount()), time.Now()}
+	a := arrival{count: int(r.DeliveryCount()), at: time.Now()}
+	for _, f := range d.fetches { // the record does not name its broker
+		if d.client.History.Now()-f.answered < time.Second {
+			a.asked = min(cmp.Or(a.asked, f.sent), f.sent)
+		}
+	}
+	d.fetched[[2]int64{int64(r.Partition), r.Offset}] = a
+}
+
+// OnBrokerE2E notes a fetch before the client decodes its answer. Only a strict work needs its times.
+func (d *shareReceiver) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	if key != kmsg.ShareFetch.Int16() || e2e.Err() != nil || !d.client.Has(plan.Strict) {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := d.client.History.Now()
+	d.fetches[broker.NodeID] = exchange{now - e2e.DurationE2E(), now}
 }
 
 // acknowledged keeps the first error of each partition.

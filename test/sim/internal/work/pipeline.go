@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,7 +16,7 @@ import (
 // pipeline is a topic that a group copies to another, exactly once.
 type pipeline struct{ topic }
 
-func (p *pipeline) output() string { return p.Topic + ".copy" }
+func (p *pipeline) output() string { return plan.CopyOf(p.Topic) }
 
 func (p *pipeline) Create(c *Client) error {
 	return errors.Join(p.createTopic(c, p.Topic), p.createTopic(c, p.output()))
@@ -23,7 +24,7 @@ func (p *pipeline) Create(c *Client) error {
 
 func (p *pipeline) Start() {
 	p.writers(1, "producer", produce)
-	p.readers(2, "copier", func(c *Client) {
+	p.readers(p.crowd(2), "copier", func(c *Client) {
 		for c.Ctx.Err() == nil {
 			session := must(kgo.NewGroupTransactSession(c.options(append(c.groupOptions(), c.transactionOptions()...)...)...))
 			for c.sleep(c.Pace) && p.copy(c, session) == nil {
@@ -95,5 +96,9 @@ func (p *pipeline) Check(r *check.Report) {
 	input, output := p.History.Of(p.Topic), p.History.Of(p.output())
 	check.Stream{}.Check(input, r)
 	check.Stream{}.Check(output, r)
-	check.Copied(input, output, r)
+	if !p.Has(plan.Strict) {
+		check.Copied(input, output, r)
+		return
+	}
+	check.CopiedInOrder(input, slices.DeleteFunc(output, func(e *history.Event) bool { return e.Key == lastKey }), r)
 }

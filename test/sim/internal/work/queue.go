@@ -127,22 +127,31 @@ func (q *queueWork) Start() {
 		q.writers(1, history.Operator+"-of-limits", q.changeExceptions)
 	}
 	if q.Kind == plan.FIFO || q.Has(plan.SQS) {
-		q.writers(1, "sqs-sender", q.sendBySQS)
-		q.writers(2, "sqs-worker", func(c *Client) { work(c, newSQSReceiver(c)) })
+		q.writers(q.crowd(1), "sqs-sender", q.sendBySQS)
+		q.writers(q.crowd(2), "sqs-worker", func(c *Client) { work(c, newSQSReceiver(c)) })
 	}
 	if q.Kind == plan.FIFO {
 		q.writers(1, "second-sender", q.sendBySQS)
 		return
 	}
-	q.writers(2, "sender", q.send)
+	q.writers(q.crowd(2), "sender", q.send)
+	if q.Has(plan.Twins) {
+		q.writers(q.crowd(1), "twins", q.sendTwins)
+	}
 	receivers := 1
 	if q.Has(plan.Rushes) {
 		receivers = 4
 	}
-	q.writers(receivers, "receiver", func(c *Client) { work(c, newCommandReceiver(c, q.Topic)) })
-	q.writers(1, "member", func(c *Client) { work(c, newMemberReceiver(c)) })
+	q.writers(q.crowd(receivers), "receiver", func(c *Client) { work(c, newCommandReceiver(c, q.Topic)) })
+	q.writers(q.crowd(1), "member", func(c *Client) { work(c, newMemberReceiver(c)) })
 	if q.Has(plan.ShareConsumer) {
-		q.writers(1, "share-consumer", func(c *Client) { work(c, newShareReceiver(c, q.Topic)) })
+		q.writers(q.crowd(1), "share-consumer", func(c *Client) {
+			var options []kgo.Opt
+			if q.Crowd > 0 && rand.IntN(3) > 0 { // the others acquire whole batches
+				options = []kgo.Opt{kgo.ShareMaxRecords(pick[int32](5, 15, 35)), kgo.ShareMaxRecordsStrict()}
+			}
+			work(c, newShareReceiver(c, q.Topic, options...))
+		})
 	}
 	if q.Has(plan.Filtered) {
 		q.writers(1, "filtered", func(c *Client) { work(c, newCommandReceiver(c, q.filteredGroup())) })
@@ -187,6 +196,27 @@ func (q *queueWork) send(c *Client) {
 		if q.Has(plan.Cancels) && len(stored) > 0 && rand.IntN(4) == 0 && c.sleep(pick(0, 0, rand.N(q.Pace))) {
 			_ = q.cancel(c, stored[0])
 		}
+	}
+}
+
+// sendTwins sends each message over two connections at once, of which only one numbers its batches. It also
+// repeats older messages, which an earlier leader may have stored.
+func (q *queueWork) sendTwins(c *Client) {
+	options := []kgo.Opt{kgo.RecordPartitioner(queue.Partitioner()), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1)}
+	twins := []*kgo.Client{c.connect(options...), c.connect(append(options, kgo.DisableIdempotentWrite())...)}
+	defer twins[0].Close()
+	defer twins[1].Close()
+	var sent []history.Event
+	for c.next() {
+		e := q.newMessage(c, history.Event{})
+		if sent = append(sent, e); len(sent) > 50 && rand.IntN(3) == 0 {
+			e = sent[len(sent)-50]
+		}
+		bursts := []*burst{c.newBurst(twins[0]), c.newBurst(twins[1])}
+		for _, b := range bursts {
+			b.send(q.recordOfMessage(c, e), e)
+		}
+		c.done(errors.Join(bursts[0].wait(), bursts[1].wait()))
 	}
 }
 
@@ -274,6 +304,7 @@ func (q *queueWork) promise() check.Queue {
 	return check.Queue{
 		Fair: spec.Fair, Unique: spec.Unique, RatePeriod: ratePeriod, ConfigLag: lag,
 		Groups: q.groups(), Ordered: spec.Ordered, MaxDeliveries: maxDeliveries, Window: spec.Window, TTL: spec.TTL, Skew: q.Plan.Skew(),
+		Strict: q.Has(plan.Strict),
 		// The other receivers fetch ahead of their workers.
 		AllSeen: q.Kind == plan.FIFO && q.Plan.Calm(),
 	}

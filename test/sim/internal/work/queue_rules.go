@@ -119,7 +119,7 @@ func (q *queueWork) resetLimit(c *Client, key string) error {
 
 // changeExceptions is an operator who changes the limits of two keys every few seconds.
 func (q *queueWork) changeExceptions(c *Client) {
-	for c.sleep(time.Second+rand.N(3*time.Second)) && c.History.Now() < c.loadEnd {
+	for c.sleep(time.Second+rand.N(3*time.Second)) && c.loads(0) {
 		if key := keyName(rand.IntN(2)); rand.IntN(5) == 0 {
 			_ = q.resetLimit(c, key)
 		} else {

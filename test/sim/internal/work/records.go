@@ -67,7 +67,7 @@ func pointers(configs map[string]string) map[string]*string {
 
 // newRecord returns a record with a random key, and its event. Each key has one partition.
 func (c *Client) newRecord() (*kgo.Record, history.Event) {
-	key := rand.IntN(8)
+	key := rand.IntN(max(8, c.Partitions))
 	if c.Has(plan.Compaction) {
 		// Keys go out of use. Otherwise a new value would hide a deleted one that has returned.
 		key += int(c.History.Now() / time.Second)
@@ -186,11 +186,15 @@ func (b *burst) wait() (err error) {
 
 // produce is an idempotent producer. During the load it does not wait for its answers.
 func produce(c *Client) {
-	kafka := c.connect(c.producerOptions()...)
+	options, most := c.producerOptions(), 3
+	if c.Crowd > 0 { // a full buffer would hold back the records of healthy partitions
+		options, most = append(options, kgo.MaxBufferedRecords(10_000)), 39
+	}
+	kafka := c.connect(options...)
 	defer kafka.Close()
 	for c.next() {
 		b := c.newBurst(kafka)
-		for range 1 + rand.IntN(3) {
+		for range 1 + rand.IntN(most) {
 			b.send(c.newRecord())
 		}
 		if c.proving {
@@ -283,10 +287,15 @@ func (t topic) sealWith(c *Client, name, key string) error {
 }
 
 // readAll reads a sealed topic as the final reader.
-func (t topic) readAll(c *Client, name string) error { return t.readUpTo(c, name, lastKey) }
+func (t topic) readAll(c *Client, name string) error { return t.readUpTo(c, name, lastKey, "") }
 
-func (t topic) readUpTo(c *Client, name, key string) error {
-	kafka := c.connect(c.consumerOptions(name)...)
+// readUpTo reads from the node in a rack, if that is not empty. The rack is the Group of the events.
+func (t topic) readUpTo(c *Client, name, key, rack string) error {
+	options := c.consumerOptions(name)
+	if rack != "" {
+		options = append(options, kgo.Rack(rack))
+	}
+	kafka := c.connect(options...)
 	defer kafka.Close()
 	ctx, cancel := context.WithTimeout(c.Ctx, Timeout)
 	defer cancel()
@@ -294,7 +303,7 @@ func (t topic) readUpTo(c *Client, name, key string) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("a new reader does not get to the end of %d partitions of %s", open, name)
 		}
-		for _, r := range c.noteReads(history.Final, "", kafka.PollFetches(ctx)) {
+		for _, r := range c.noteReads(history.Final, rack, kafka.PollFetches(ctx)) {
 			if string(r.Key) == key {
 				open--
 			}

@@ -47,12 +47,13 @@ func (q *queueWork) sendBySQS(c *Client) {
 		}
 		request["MessageBody"], request["MessageGroupId"] = string(history.Value(e.ID, 0)), e.Key
 		attributes[labelHeader], request["MessageAttributes"] = textAttribute(e.Label), attributes
-		var answer struct{ SequenceNumber string }
+		var answer struct{ SequenceNumber, MessageID string }
 		call := c.begin(e)
 		err := client.Call(c.Ctx, "SendMessage", request, &answer)
 		if sqsclient.Refused(err) {
 			err = refusal{err}
 		}
+		c.History.Update(call.number, func(e *history.Event) { e.MessageID = answer.MessageID })
 		c.done(call.stored(0, offsetOf(answer.SequenceNumber), err))
 	}
 }
@@ -82,8 +83,8 @@ func (d *sqsReceiver) receive(limit int, wait time.Duration) (deliveries []deliv
 	c := d.client
 	var answer struct {
 		Messages []struct {
-			Body, ReceiptHandle string
-			Attributes          map[string]string
+			Body, ReceiptHandle, MessageID string
+			Attributes                     map[string]string
 		}
 	}
 	request := sqsclient.Fields{
@@ -106,7 +107,8 @@ func (d *sqsReceiver) receive(limit int, wait time.Duration) (deliveries []deliv
 		count, _ := strconv.Atoi(m.Attributes["ApproximateReceiveCount"])
 		deliveries = append(deliveries, delivery{history.Event{
 			Op: history.Receive, Begin: begin, End: end, Span: visibility, Group: c.Topic, Count: count,
-			ID: history.IDOf([]byte(m.Body)), Key: m.Attributes["MessageGroupId"], Offset: offsetOf(m.Attributes["SequenceNumber"]),
+			MessageID: m.MessageID,
+			ID:        history.IDOf([]byte(m.Body)), Key: m.Attributes["MessageGroupId"], Offset: offsetOf(m.Attributes["SequenceNumber"]),
 		}, m.ReceiptHandle})
 	}
 	return deliveries, err

@@ -2,6 +2,8 @@ package work
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,8 +19,10 @@ type stream struct{ topic }
 func (s *stream) Create(c *Client) error { return s.createTopic(c, s.Topic) }
 
 func (s *stream) Start() {
-	s.writers(1, "producer", produce)
-	s.writers(1, "pipeliner", producePipelined)
+	s.writers(s.crowd(1), "producer", produce)
+	if !s.Has(plan.Strict) { // it gives up records
+		s.writers(1, "pipeliner", producePipelined)
+	}
 	s.startRereader(s.Topic)
 	if s.Has(plan.CommandLine) && s.Follow != nil {
 		s.readers(1, "reader", func(c *Client) { follow(c, "") })
@@ -61,7 +65,7 @@ func (c *Client) groupOptions() []kgo.Opt {
 	case c.Has(plan.KIP848):
 		options = append(options, kgo.ServerSideBalancer())
 	}
-	if c.Has(plan.Static) {
+	if c.static {
 		options = append(options, kgo.InstanceID(c.machine))
 	}
 	return options
@@ -116,7 +120,41 @@ func (s *stream) Finish(c *Client) error {
 		func() error { return s.awaitReaders(c, s.Topic, "") },
 		func() error { return s.awaitReaders(c, s.Topic, s.Topic) },
 		func() error { return s.readAll(c, s.Topic) },
+		func() error { return s.readReplicas(c) },
 	)
+}
+
+// replicas returns the racks of the nodes that are read one by one in the end.
+func (s *stream) replicas() (racks []string) {
+	if s.Has(plan.Strict) && s.Plan.Settings.FollowerReads {
+		for _, n := range s.Cluster.Nodes() {
+			racks = append(racks, Rack(n.ID))
+		}
+	}
+	return racks
+}
+
+func (s *stream) readReplicas(c *Client) error {
+	for _, rack := range s.replicas() {
+		if err := s.readUpTo(c, s.Topic, lastKey, rack); err != nil {
+			return fmt.Errorf("in %s: %w", rack, err)
+		}
+	}
+	if s.Has(plan.Strict) && s.Has(plan.Compaction) && lacksKey(s.History.Of(s.Topic)) {
+		c.note(history.Event{Op: history.Reached, Topic: s.Topic, Label: plan.LostTombstone, Offset: -1})
+	}
+	return nil
+}
+
+// lacksKey reports whether the final readers have found no record of a key that was stored.
+func lacksKey(events []*history.Event) bool {
+	found := map[string]bool{}
+	for _, e := range events {
+		found[e.Key] = found[e.Key] || e.Op == history.Final
+	}
+	return slices.ContainsFunc(events, func(e *history.Event) bool {
+		return e.Op == history.Send && e.Outcome == history.OK && !found[e.Key]
+	})
 }
 
 // inOrder calls functions until one fails.
@@ -131,6 +169,7 @@ func inOrder(steps ...func() error) error {
 
 func (s *stream) promise() check.Stream {
 	promise := check.Stream{Compacted: s.Has(plan.Compaction), Skew: s.Plan.Skew(), Group: s.Topic}
+	promise.Complete = s.Has(plan.Strict) && !promise.Compacted
 	if s.Has(plan.Retention) {
 		promise.Retention = retention
 	}
@@ -139,7 +178,10 @@ func (s *stream) promise() check.Stream {
 
 func (s *stream) Check(r *check.Report) {
 	events := s.History.Of(s.Topic)
-	s.promise().Check(events, r)
+	for _, rack := range append(s.replicas(), "") {
+		ofOthers := func(e *history.Event) bool { return e.Op == history.Final && e.Group != rack }
+		s.promise().Check(slices.DeleteFunc(slices.Clone(events), ofOthers), r)
+	}
 	check.Registers(events, r)
 	check.Commits(events, r)
 }

@@ -22,8 +22,12 @@ func (t *transactions) Start() {
 	t.startRereader(t.Topic)
 }
 
+// TransactionalID returns the id of a client of a work.
+func TransactionalID(topic, client string) string { return topic + "/" + client }
+
 func (c *Client) transactionOptions() []kgo.Opt {
-	return append(c.producerOptions(), kgo.TransactionalID(c.Topic+"/"+c.machine), kgo.TransactionTimeout(2*c.Plan.Settings.Session))
+	return append(c.producerOptions(),
+		kgo.TransactionalID(TransactionalID(c.Topic, c.machine)), kgo.TransactionTimeout(2*c.Plan.Settings.Session))
 }
 
 // transact runs transactions. After an error it takes a new producer, as applications do.

@@ -7,8 +7,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -91,7 +93,7 @@ type Env struct {
 
 	ctx     context.Context
 	stop    context.CancelFunc
-	loadEnd time.Duration
+	loadEnd atomic.Int64 // see loads
 	healed  chan struct{}
 
 	mu      sync.Mutex
@@ -105,7 +107,19 @@ func (e *Env) Begin(ctx context.Context) {
 }
 
 // BeginLoad starts the time of the plan. Call it before Work.Start.
-func (e *Env) BeginLoad() { e.loadEnd = e.History.Now() + e.Plan.Duration }
+func (e *Env) BeginLoad() {
+	if e.loadEnd.Store(int64(e.History.Now() + e.Plan.Duration)); e.Plan.Scenario != "" {
+		e.loadEnd.Store(math.MaxInt64)
+	}
+}
+
+// EndLoad ends the load of a scenario.
+func (e *Env) EndLoad() { e.loadEnd.Store(0) }
+
+// loads reports whether the load lasts for longer than some time.
+func (e *Env) loads(more time.Duration) bool {
+	return e.History.Now()+more < time.Duration(e.loadEnd.Load())
+}
 
 // Healed tells the writers to show that they work again, and to end then.
 func (e *Env) Healed() { close(e.healed) }
@@ -145,6 +159,9 @@ type topic struct {
 	plan.Work
 }
 
+// crowd returns the number of clients in place of n, see plan.Work.Crowd.
+func (t topic) crowd(n int) int { return n * max(t.Crowd, 1) }
+
 // writers starts n clients that end by themselves, see Client.next.
 func (t topic) writers(n int, role string, f func(*Client)) { t.start(n, role, true, f) }
 
@@ -160,7 +177,7 @@ func (t topic) start(n int, role string, writer bool, f func(*Client)) {
 		go func() {
 			t.Cluster.RunClient(t.ctx, machine, t.Topic, func(ctx context.Context, name string, dial platform.Dial) {
 				c := newClient(ctx, t, name, dial)
-				c.machine = machine
+				c.machine, c.static = machine, t.Has(plan.Static) || t.Has(plan.HalfStatic) && i%2 == 1
 				defer c.close()
 				f(c)
 			})

@@ -31,7 +31,7 @@ type delivery struct {
 func work(c *Client, d receiver) {
 	defer d.close()
 	// In a rush it does not pause while there are messages.
-	for busy := false; busy && c.Has(plan.Rushes) && c.History.Now() < c.loadEnd || c.next(); {
+	for busy := false; busy && c.Has(plan.Rushes) && c.loads(0) || c.next(); {
 		deliveries, err := d.receive(pick(1, 3, 10), pick(0, time.Second))
 		c.complain("receive", err)
 		decisions := map[history.Op][]delivery{}
