@@ -28,17 +28,17 @@ VERSITYGW ?= $(CURDIR)/.bin/versitygw-$(VERSITYGW_VERSION)/versitygw
 # The reference of `make rabbitmq`, from conda-forge. RABBITMQ=prefix uses another one.
 RABBITMQ_VERSION := 4.2.5
 RABBITMQ  ?= $(CURDIR)/.bin/rabbitmq-$(RABBITMQ_VERSION)
-# How long each fuzz target runs, and how many faults each crash test causes.
+# How long each fuzz target runs.
 FUZZTIME ?= 10s
-ROUNDS   ?= 50
-CRASHFLAGS ?=
-# How many plans of the simulation `make crash` and `make queue` run against real processes.
-PLANS    ?= 20
+# `make crash`, `make eos` and `make queue` run PLANS plans of each scenario, with ROUNDS rounds of faults.
+# With FOR=30m they go on with new seeds until that time has passed.
+FOR      ?=
+PLANS    ?= $(if $(FOR),1,5)
+ROUNDS   ?= 10
 SIMFLAGS ?=
 KGOFLAGS ?=
 SUITEFLAGS ?=
-EOSFLAGS ?=
-QUEUEFLAGS ?=
+LARGEFLAGS ?=
 CONSOLEFLAGS ?=
 PROGRAMFLAGS ?=
 ARCHIVEFLAGS ?=
@@ -49,7 +49,7 @@ BENCH    ?= --records 1000000 --size 1024 --partitions 12
 .DEFAULT_GOAL := build
 .PHONY: build install uninstall packages packages-test chart compat run test e2e long race lint modules golangci vuln
 .PHONY: fmt bench compose cluster demo fuzz clients sqs amqp rabbitmq console kgo suites eos queue hurt archive archive-speed
-.PHONY: programs schemas examples crash sim planted race-all ci clean help
+.PHONY: programs schemas examples crash large sim planted race-all ci clean help
 
 build: ## build bin/balsa (set CGO_ENABLED=0 for a static binary, as in the packages)
 	$(GOBUILD) -o $(BINARY) ./cmd/balsa
@@ -176,13 +176,6 @@ kgo: build ## run franz-go's own integration tests against three nodes (KGOFLAGS
 suites: build ## run sarama's and kafka-go's own tests, each against three nodes (SUITEFLAGS="flags of test/suites")
 	$(SUITE) -tags suites -v ./test/suites -run 'TestSarama|TestKafkaGo' $(SUITEFLAGS)
 
-eos: build ## prove exactly-once processing while workers and nodes are killed (EOSFLAGS="flags of test/eos")
-	$(SUITE) -tags eos -v ./test/eos -run TestExactlyOnce $(EOSFLAGS)
-
-queue: build ## prove queue mode while workers and nodes are killed (QUEUEFLAGS="flags of test/queue")
-	$(SUITE) -tags queue -v ./test/queue $(QUEUEFLAGS)
-	BALSA_BINARY=$(CURDIR)/bin/balsa go run ./test/sim -real queues -from 1 -count $(PLANS)
-
 hurt: build ## send one node of 4 GiB what could hurt it, while another client works
 	$(SUITE) -tags hurt -timeout 5m -v ./test/hurt -run TestHurt
 
@@ -215,9 +208,22 @@ examples: build ## run the clients and the shop of examples/, and check their re
 compat: build ## try data and programs of released versions with this one (COMPATFLAGS=-last: only the last)
 	$(SUITE) -tags compat -v ./test/compat $(COMPATFLAGS)
 
-crash: build ## kill, pause and power-fail nodes under load, ROUNDS times each
-	$(SUITE) -tags crash -v ./test/crash -rounds $(ROUNDS) $(CRASHFLAGS)
-	BALSA_BINARY=$(CURDIR)/bin/balsa go run ./test/sim -real streams -from 1 -count $(PLANS)
+# One plan at a time, because each has a load for two cores.
+REAL = BALSA_BINARY=$(CURDIR)/bin/balsa go run ./test/sim -parallel 1 -count $(PLANS) -rounds $(ROUNDS) \
+	$(if $(FOR),-for $(FOR)) $(if $(SEED),-seed $(SEED)) -real $(or $(SCENARIO),$@) $(SIMFLAGS)
+
+crash: build ## kill, pause and power-fail nodes under load (needs FUSE; FOR=30m, PLANS, ROUNDS, SCENARIO, SEED)
+	$(SUITE) -tags crash ./test/powercut
+	$(REAL)
+
+eos: build ## prove exactly-once processing while workers and nodes are killed (FOR and so on, as for crash)
+	$(REAL)
+
+queue: build ## prove queue mode while workers and nodes are killed (FOR and so on, as for crash)
+	$(REAL)
+
+large: build ## check memory, space and start-up time with large amounts (LARGEFLAGS="flags of test/large")
+	$(SUITE) -tags large -v ./test/large $(LARGEFLAGS)
 
 sim: ## simulate clusters under faults with new seeds (SEED=n repeats one; SIMFLAGS="flags of test/sim")
 	go run ./test/sim $(if $(SEED),-seed $(SEED)) $(SIMFLAGS)

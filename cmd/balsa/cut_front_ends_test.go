@@ -22,7 +22,7 @@ import (
 	"balsa/internal/platform"
 	"balsa/server/acl"
 	"balsa/test/harness/amqpclient"
-	"balsa/test/queue/sqsclient"
+	"balsa/test/harness/sqsclient"
 )
 
 const cutPassword = "the-password-of-a-test"

@@ -15,9 +15,9 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/test/archive/stores"
-	"balsa/test/crash"
 	"balsa/test/harness"
 	"balsa/test/internal/lossy"
+	"balsa/test/internal/numbered"
 )
 
 var (
@@ -56,7 +56,7 @@ type crashes struct {
 	loss  lossy.Loss
 }
 
-// TestCrash runs the load of `make crash` on a tiered topic while the nodes and the store fail. At
+// TestCrash runs a numbered load on a tiered topic while the nodes and the store fail. At
 // the end no disk has a record, and the archive must have each once. So must the backup.
 func TestCrash(t *testing.T) {
 	eachStore(t, kinds("seaweedfs"), func(s *suite) {
@@ -101,7 +101,7 @@ func TestCrash(t *testing.T) {
 }
 
 // round lets nodes fail while the store fails. Producers must not depend on the store.
-func (c *crashes) round(round int, load *crash.Load) {
+func (c *crashes) round(round int, load *numbered.Load) {
 	c.Helper()
 	ofStore, ofNodes := storeFaults[round%len(storeFaults)], nodeFaults[round%len(nodeFaults)]
 	victim := c.Cluster.Nodes[c.Rand.IntN(len(c.Cluster.Nodes))]
@@ -140,7 +140,7 @@ func (c *crashes) ail(f stores.Faults) (heal func()) {
 
 // replayMeanwhile reads the topic from offset 0 again and again. A replay may wait, but it must get
 // no wrong record and no final error. end returns the number of replays.
-func (s *suite) replayMeanwhile(topic string, load *crash.Load) (end func() int) {
+func (s *suite) replayMeanwhile(topic string, load *numbered.Load) (end func() int) {
 	ctx, cancel := context.WithCancel(s.Context())
 	done, replays := make(chan struct{}), 0
 	go func() { // ends with ctx
@@ -162,14 +162,14 @@ func (s *suite) replayMeanwhile(topic string, load *crash.Load) (end func() int)
 	return end
 }
 
-func (s *suite) replay(ctx context.Context, topic string, load *crash.Load) error {
+func (s *suite) replay(ctx context.Context, topic string, load *numbered.Load) error {
 	var records []*kgo.Record
 	if err := s.Read(ctx, topic, func(r *kgo.Record) { records = append(records, r) }); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("after %d records: %w", len(records), err)
 	}
 	checker := load.CheckerAsOf(time.Time{})
 	for _, r := range records {
-		checker.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value})
+		checker.Add(r.Partition, numbered.Stored{Offset: r.Offset, Value: r.Value})
 	}
 	return checker.Finish().Err()
 }

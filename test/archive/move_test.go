@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"balsa/test/archive/stores"
-	"balsa/test/crash"
+	"balsa/test/internal/numbered"
 )
 
 // TestMoveRecipe follows "Move the archive" in docs/archive.md. The target is a folder.
@@ -41,7 +41,7 @@ func TestKeyRecipe(t *testing.T) {
 func (s *suite) followCopyRecipe(target stores.Store, keyFile string) {
 	s.prepare(s.options(3, "--backup"))
 	s.Must(s.Cluster.Start(s.Within(waitTimeout)))
-	loads := map[string]*crash.Load{}
+	loads := map[string]*numbered.Load{}
 	fill := func(topic string) {
 		s.createTiered(topic, 2)
 		loads[topic] = s.fill(topic, 2, 2000)

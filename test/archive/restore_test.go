@@ -23,7 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/archive/backup"
-	"balsa/test/crash"
+	"balsa/test/internal/numbered"
 )
 
 // promise is how far a backup may be behind. Only the long form asserts it, because a busy machine
@@ -298,11 +298,11 @@ func (s *suite) checkCopies(copied map[int32]int64) {
 }
 
 // ids returns the committed records of each partition.
-func (s *suite) ids(topic string) map[int32][]crash.ID {
+func (s *suite) ids(topic string) map[int32][]numbered.ID {
 	s.Helper()
-	ids := map[int32][]crash.ID{}
+	ids := map[int32][]numbered.ID{}
 	s.Must(s.Read(s.Within(waitTimeout), topic, func(r *kgo.Record) {
-		id, err := crash.DecodeValue(r.Value)
+		id, err := numbered.DecodeValue(r.Value)
 		s.Must(err)
 		ids[r.Partition] = append(ids[r.Partition], id)
 	}, kgo.FetchIsolationLevel(kgo.ReadCommitted())))

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/timers"
-	"balsa/test/crash"
+	"balsa/test/internal/numbered"
 	"balsa/test/load"
 )
 
@@ -43,7 +43,7 @@ type progress struct {
 //	jobs (a queue)      idempotent producers, and workers
 //	prices (compacted)  the record at offset n has the key n modulo keys
 type shop struct {
-	loads   map[string]*crash.Load
+	loads   map[string]*numbered.Load
 	prices  *load.Load
 	stop    context.CancelFunc
 	clients sync.WaitGroup
@@ -66,7 +66,10 @@ func (s *suite) openShop() *shop {
 	s.createUsers("alice", "bob")
 	s.balsa("acl", "add", "--user", "alice", "--allow", "read", "--topic", "events")
 	s.balsa("acl", "add", "--user", "bob", "--allow", "describe", "--topic", "events")
-	h := &shop{loads: map[string]*crash.Load{}, commits: map[string][]progress{}, received: map[place]time.Time{}, accepted: map[place]time.Time{}}
+	h := &shop{
+		loads: map[string]*numbered.Load{}, commits: map[string][]progress{},
+		received: map[place]time.Time{}, accepted: map[place]time.Time{},
+	}
 	for _, topic := range []string{"events", "orders", "jobs"} {
 		h.loads[topic] = s.startLoad(topic, shopPartitions, 200)
 	}

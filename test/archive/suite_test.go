@@ -22,9 +22,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"balsa/test/archive/stores"
-	"balsa/test/crash"
 	"balsa/test/fixture"
 	"balsa/test/harness"
+	"balsa/test/internal/numbered"
 )
 
 var (
@@ -195,10 +195,10 @@ func (s *suite) awaitComplete() {
 	})
 }
 
-// startLoad starts the producers of `make crash` on a topic.
-func (s *suite) startLoad(topic string, partitions, rate int) *crash.Load {
+// startLoad starts numbered producers on a topic.
+func (s *suite) startLoad(topic string, partitions, rate int) *numbered.Load {
 	s.Helper()
-	load, err := crash.StartLoad(s.Context(), crash.LoadConfig{
+	load, err := numbered.StartLoad(s.Context(), numbered.LoadConfig{
 		Brokers: s.Brokers, Topic: topic, Partitions: int32(partitions), Producers: 2, Rate: rate, MaxFiller: 1000,
 	})
 	s.Must(err)
@@ -208,14 +208,14 @@ func (s *suite) startLoad(topic string, partitions, rate int) *crash.Load {
 }
 
 // flowing waits until every partition has acknowledged a new record.
-func (s *suite) flowing(load *crash.Load) {
+func (s *suite) flowing(load *numbered.Load) {
 	s.Helper()
 	_, err := load.Wait(s.Within(waitTimeout), load.Fault())
 	s.Must(err)
 }
 
 // fill writes at least some records of about 500 bytes to a topic.
-func (s *suite) fill(topic string, partitions int, records int64) *crash.Load {
+func (s *suite) fill(topic string, partitions int, records int64) *numbered.Load {
 	s.Helper()
 	load := s.startLoad(topic, partitions, int(records/2))
 	s.Eventually("fill "+topic, waitTimeout, func(context.Context) error {
@@ -229,10 +229,10 @@ func (s *suite) fill(topic string, partitions int, records int64) *crash.Load {
 }
 
 // check reads a topic from offset 0, and fails on any broken promise.
-func (s *suite) check(topic string, c *crash.Checker, opts ...kgo.Opt) *crash.Report {
+func (s *suite) check(topic string, c *numbered.Checker, opts ...kgo.Opt) *numbered.Report {
 	s.Helper()
 	s.Must(s.Read(s.Within(2*waitTimeout), topic,
-		func(r *kgo.Record) { c.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value}) }, opts...))
+		func(r *kgo.Record) { c.Add(r.Partition, numbered.Stored{Offset: r.Offset, Value: r.Value}) }, opts...))
 	report := c.Finish()
 	if report.Acknowledged == 0 {
 		s.Errorf("nothing of %s was acknowledged: the test proves nothing", topic)

@@ -16,9 +16,9 @@ import (
 	"filippo.io/age"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/test/crash"
 	"balsa/test/fixture"
 	"balsa/test/harness"
+	"balsa/test/internal/numbered"
 )
 
 // archived is a cluster with a folder as its archive.
@@ -91,7 +91,7 @@ func upgradeArchive(t *testing.T, old release) {
 }
 
 // checkReleasedBackup fills the cluster with the release, and restores two of its states.
-func (a *archived) checkReleasedBackup(load *crash.Load) {
+func (a *archived) checkReleasedBackup(load *numbered.Load) {
 	a.old("queue", "create", "jobs", "--partitions", "1")
 	a.old("queue", "send", "jobs", "done", "waiting")
 	a.old("queue", "receive", "jobs", "--ack")
@@ -205,7 +205,7 @@ func (a *archived) restored(name string, flags []string, check func(*archived)) 
 }
 
 // change starts a node again with another binary, and writes more records.
-func (a *archived) change(node *harness.Node, binary string, load *crash.Load) {
+func (a *archived) change(node *harness.Node, binary string, load *numbered.Load) {
 	a.Helper()
 	replace(a.Fixture, node, binary)
 	if binary == a.binary {
@@ -242,10 +242,10 @@ func (a *archived) createTiered(topic string, partitions int) {
 		"remote.storage.enable=true", "local.retention.ms=1", "segment.ms=1000")
 }
 
-func (a *archived) startLoad() *crash.Load {
+func (a *archived) startLoad() *numbered.Load {
 	const partitions = 3
 	a.createTiered("load", partitions)
-	load, err := crash.StartLoad(a.Context(), crash.LoadConfig{
+	load, err := numbered.StartLoad(a.Context(), numbered.LoadConfig{
 		Brokers: a.Brokers, Topic: "load", Partitions: partitions, Producers: 2, Rate: 100, MaxFiller: 1000,
 	})
 	a.Must(err)
@@ -253,10 +253,10 @@ func (a *archived) startLoad() *crash.Load {
 	return load
 }
 
-func (a *archived) hasLoad(c *crash.Checker) {
+func (a *archived) hasLoad(c *numbered.Checker) {
 	a.Helper()
 	a.Must(a.Read(a.Within(timeout), "load", func(r *kgo.Record) {
-		c.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value})
+		c.Add(r.Partition, numbered.Stored{Offset: r.Offset, Value: r.Value})
 	}))
 	report := c.Finish()
 	if a.Must(report.Err()); report.Acknowledged == 0 {

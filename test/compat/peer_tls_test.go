@@ -15,9 +15,9 @@ import (
 
 	"balsa/raft"
 	"balsa/server/clusterca"
-	"balsa/test/crash"
 	"balsa/test/fixture"
 	"balsa/test/harness"
+	"balsa/test/internal/numbered"
 )
 
 // TestPeerTLS changes a running cluster of the last release to TLS between its brokers, as
@@ -29,7 +29,7 @@ func TestPeerTLS(t *testing.T) {
 		f := fixture.New(t, fixture.Options{Name: "peer-tls"})
 		f.Use("", harness.Options{Nodes: 3, Binary: r.binary, Flags: []string{"--log-level", "info"}})
 		f.CreateTopic(topic, partitions, 3)
-		load, err := crash.StartLoad(f.Context(), crash.LoadConfig{
+		load, err := numbered.StartLoad(f.Context(), numbered.LoadConfig{
 			Brokers: f.Brokers, Topic: topic, Partitions: partitions, Producers: 2, Rate: 500, MaxFiller: 1000,
 		})
 		f.Must(err)
@@ -57,7 +57,7 @@ func TestPeerTLS(t *testing.T) {
 		f.Must(load.Stop(f.Within(timeout)))
 		checker := load.Checker()
 		f.Must(f.Read(f.Within(timeout), topic,
-			func(r *kgo.Record) { checker.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value}) }))
+			func(r *kgo.Record) { checker.Add(r.Partition, numbered.Stored{Offset: r.Offset, Value: r.Value}) }))
 		report := checker.Finish()
 		f.Must(report.Err())
 		f.Logf("%d records were acknowledged, none was lost", report.Acknowledged)

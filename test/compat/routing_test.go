@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/test/queue/sqsclient"
+	"balsa/test/harness/sqsclient"
 )
 
 // routing has a queue with filters, one that subscribes to a topic, and one that deduplicates.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/test/crash"
 	"balsa/test/fixture"
 	"balsa/test/harness"
+	"balsa/test/internal/numbered"
 )
 
 // TestRollingUpgrade upgrades a cluster of the last release node by node, as
@@ -28,7 +28,7 @@ func upgradeUnderLoad(t *testing.T, old release, binary string) {
 	f.Use("", harness.Options{Nodes: 3, Binary: old.binary, Flags: []string{"--log-level", "info"}})
 	f.CreateTopic(topic, partitions, 3)
 	group := startGroup(f, topic)
-	load, err := crash.StartLoad(f.Context(), crash.LoadConfig{
+	load, err := numbered.StartLoad(f.Context(), numbered.LoadConfig{
 		Brokers: f.Brokers, Topic: topic, Partitions: partitions, Producers: 4, Rate: 2000, MaxFiller: 1000,
 	})
 	f.Must(err)
@@ -54,7 +54,7 @@ func upgradeUnderLoad(t *testing.T, old release, binary string) {
 	f.Must(load.Stop(f.Within(timeout)))
 	checker, stored := load.Checker(), map[place]bool{}
 	f.Must(f.Read(f.Within(timeout), topic, func(r *kgo.Record) {
-		checker.Add(r.Partition, crash.Stored{Offset: r.Offset, Value: r.Value})
+		checker.Add(r.Partition, numbered.Stored{Offset: r.Offset, Value: r.Value})
 		stored[place{r.Partition, r.Offset}] = true
 	}))
 	report := checker.Finish()

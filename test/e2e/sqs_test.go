@@ -16,7 +16,7 @@ import (
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/config"
-	"balsa/test/queue/sqsclient"
+	"balsa/test/harness/sqsclient"
 )
 
 // accessKey signs requests; without an id they are not signed.

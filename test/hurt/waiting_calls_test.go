@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
-	"balsa/test/queue/sqsclient"
+	"balsa/test/harness/sqsclient"
 )
 
 // addWaitingCalls first makes a call that waits for a second. Then it makes more calls than a user

@@ -23,7 +23,7 @@ import (
 	"balsa/test/fixture"
 	"balsa/test/harness"
 	"balsa/test/harness/amqpclient"
-	"balsa/test/queue/sqsclient"
+	"balsa/test/harness/sqsclient"
 )
 
 // waitTimeout ends a wait for something that never happens. No test measures time with it.

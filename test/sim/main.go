@@ -187,7 +187,9 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 
 // search runs plans until one fails, and explains that. With all it runs all of them. It also fails
 // if no run covers one of the goals.
-func (s *session) search(ctx context.Context, with runner, plans iter.Seq[*plan.Plan], all bool, goals ...string) error {
+func (s *session) search(
+	ctx context.Context, with runner, plans iter.Seq[*plan.Plan], all bool, goals ...string,
+) error {
 	var sum summary
 	var failed *run
 	began := time.Now()

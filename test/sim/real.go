@@ -23,7 +23,7 @@ import (
 // randomEachTurn is how many of the simulation's own plans a suite runs for one plan of each scenario.
 const randomEachTurn = 2
 
-// realPlans returns the plans that the flag -real names, and what they must cover. It takes the scenarios in
+// realPlans returns the plans that the flag -real names, and their goals. It takes the scenarios in
 // turn, so that a run which ends after some time has had each.
 func realPlans(f flags) (_ iter.Seq[*plan.Plan], goals []string, _ error) {
 	names := strings.Split(f.real, ",")
@@ -119,9 +119,12 @@ func (s *session) findPlantedInProcesses(ctx context.Context, pattern string, pl
 		found := false
 		for r := range s.runAll(ctx, with, plans) {
 			if found = r.failed(); found {
-				fmt.Printf("%s: found: %s\n", p.name(), r.headline())
+				fmt.Printf("%s: found: %s; see %s\n", p.name(), r.headline(), s.save(r, "-"+p.name()))
 				break
 			}
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
 		if !found {
 			missed = errors.Join(missed, fmt.Errorf("missed %s", p.name()))

@@ -25,7 +25,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/queue"
-	"balsa/test/queue/sqsclient"
+	"balsa/test/harness/sqsclient"
 )
 
 const password = "the same for all teams"

@@ -145,7 +145,7 @@ func (m *message) checkEnd(e *history.Event, inTime bool, later []*history.Event
 		return other.Count > e.Count && other.Begin <= e.End
 	})
 	for _, d := range later {
-		if inTime || !endedByOthers && !m.ByMember || e.Before(d) {
+		if inTime || !endedByOthers || e.Before(d) {
 			m.report.Add(AfterAccept, d, "%s got delivery %d of %s, although %s of delivery %d succeeded", d.Client, d.Count, d.ID, e.Op, e.Count)
 		}
 	}

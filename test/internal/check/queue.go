@@ -25,9 +25,6 @@ type Queue struct {
 	RatePeriod time.Duration
 	ConfigLag  time.Duration // until a changed limit has reached the leaders; 0: it may take any time
 
-	// ByMember says that a decision names the message and not the delivery, as in Kafka. So a late
-	// one succeeds if the member has got the message again.
-	ByMember bool
 	// Strict adds the rules of strict.go, and compares a message of an ordered queue with all
 	// earlier ones of its key. The queue must have no TTL, purge, cancellation or redrive.
 	Strict bool

@@ -40,7 +40,7 @@ func (m *message) checkLateDecisions() {
 			continue
 		}
 		released := func(o *history.Event) bool { return o.Op == history.Release && o.Count == e.Count && o.Before(e) }
-		if !m.ByMember && e.Op == history.Release && slices.ContainsFunc(m.decisions, released) {
+		if e.Op == history.Release && slices.ContainsFunc(m.decisions, released) {
 			m.report.Add(OldReceipt, e, "%s released delivery %d of %s twice", e.Client, e.Count, e.ID)
 		}
 		for _, later := range m.spans() {
@@ -55,7 +55,7 @@ func (m *message) checkLateDecisions() {
 // forbids reports whether a later delivery was still in flight when a decision was answered. The
 // proof is its lock, or that its own decision succeeded afterwards.
 func (m *message) forbids(later span, e *history.Event) bool {
-	if !m.ByMember && e.End < later.held {
+	if e.End < later.held {
 		return true
 	}
 	follows := func(o *history.Event) bool { return o.Count == later.Count && o.Outcome == history.OK && e.Before(o) }

@@ -22,7 +22,8 @@ func with(name string, kind Kind, events ...string) planted {
 
 func TestLateDecisions(t *testing.T) {
 	const acceptsLate, releasesLate = "12 v accept id=a group=g count=1", "12 v release id=a group=g count=1"
-	both := []planted{
+	q := Queue{Groups: oneGroup(), MaxDeliveries: 3, Strict: true}
+	findsAll(t, q.Check, redelivered,
 		plant("a lock ends early", TwoHolders, "11 w", "9 w"),
 		plant("a paused worker reads its answer late", "", "1 v receive", "1 v receive end=30"),
 		plant("the counts run backwards", TwoHolders, "1 v receive", "12 v receive", " until=10", ""),
@@ -36,20 +37,13 @@ func TestLateDecisions(t *testing.T) {
 		with("a late accept finds the message done", "", "16 v accept id=a group=g count=1"),
 		with("the message comes again", AfterAccept, "30 w receive id=a at=0@0 group=g count=3"),
 		with("it comes again with a lost count", TwoHolders, "30 u receive id=a at=0@0 group=g count=1"),
-	}
-	q := Queue{Groups: oneGroup(), MaxDeliveries: 3, Strict: true}
-	findsAll(t, q.Check, redelivered, append(both,
 		with("a late release succeeds", OldReceipt, releasesLate),
 		with("a receipt releases twice", OldReceipt,
 			"2 v release id=a group=g count=1", "3 v release id=a group=g count=1"),
 		with("a duplicate gets another MessageId", Doubled, "2 s send id=a at=0@0 message=2"),
 		plant("a worker gets another MessageId", Doubled, "until=20", "until=20 message=2"),
 		plant("a worker uses its older receipt", OldReceipt, acceptedByW, acceptsLate, "11 w", "11 v"),
-	)...)
-	q.ByMember = true
-	findsAll(t, q.Check, redelivered, append(both,
-		plant("a member accepts a message that it has got again", "", acceptedByW, acceptsLate, "11 w", "11 v"),
-	)...)
+	)
 }
 
 func TestExactDeadLetters(t *testing.T) {

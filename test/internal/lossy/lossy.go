@@ -1,5 +1,5 @@
 // Package lossy gives real processes a disk that loses what was not synced. It drives
-// test/crash/lossyfs, which needs FUSE and the right to mount.
+// test/powercut/lossyfs, which needs FUSE and the right to mount.
 package lossy
 
 import (
@@ -43,7 +43,8 @@ func Build(dir string) (string, error) {
 		return "", err
 	}
 	program := filepath.Join(dir, "lossyfs")
-	if out, err := exec.Command("go", "build", "-C", filepath.Join(root, "test/crash/lossyfs"), "-o", program, ".").CombinedOutput(); err != nil {
+	build := exec.Command("go", "build", "-C", filepath.Join(root, "test/powercut/lossyfs"), "-o", program, ".")
+	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build lossyfs: %w\n%s", err, out)
 	}
 	return program, nil

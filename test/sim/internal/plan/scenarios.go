@@ -202,7 +202,8 @@ func killDuringMoves(c *script) {
 func growAndShrink(c *script) {
 	c.stream(24, 4)
 	c.work(Work{Kind: Registers, Partitions: 3, Pace: 200 * time.Millisecond})
-	for _, s := range []Step{{Kind: AddNode}, {Kind: AddNode}, {Kind: RemoveNode, Target: Controller}, c.killNode(Leader)} {
+	add := Step{Kind: AddNode}
+	for _, s := range []Step{add, add, {Kind: RemoveNode, Target: Controller}, c.killNode(Leader)} {
 		c.round++
 		c.step(s)
 	}
@@ -226,7 +227,8 @@ func killDuringCompaction(c *script) {
 // of a copier and one of a node.
 func copyOnce(protocol Option) func(*script) {
 	return func(c *script) {
-		w := Work{Kind: Pipeline, Partitions: 6, Pace: 20 * time.Millisecond, Crowd: 2, With: []Option{protocol, HalfStatic}}
+		w := Work{Kind: Pipeline, Partitions: 6, Pace: 20 * time.Millisecond, Crowd: 2}
+		w.With = []Option{protocol, HalfStatic}
 		output, session := CopyOf(c.work(w)), c.Settings.Session
 		c.eachRound(func(turn int) {
 			zombie := c.between(session, 3*session) // its transaction times out after two sessions
@@ -250,10 +252,12 @@ func copyOnce(protocol Option) func(*script) {
 // one until its locks have ended. The schedules tick during the first kill.
 func (c *script) killNodesAndWorkers(roles ...string) {
 	c.eachRound(func(int) {
-		c.step(Step{At: c.between(time.Second, 3*time.Second), Kind: Kill, Target: AnyNode, For: c.upTo(2 * time.Second)})
+		at := c.between(time.Second, 3*time.Second)
+		c.step(Step{At: at, Kind: Kill, Target: AnyNode, For: c.upTo(2 * time.Second)})
 		for _, role := range roles {
 			c.step(Step{At: c.upTo(3 * time.Second), Kind: Kill, Target: Client, Role: role})
-			c.step(Step{At: c.upTo(time.Second), Kind: Pause, Target: Client, Role: role, For: c.between(2*time.Second, 4*time.Second)})
+			lasts := c.between(2*time.Second, 4*time.Second)
+			c.step(Step{At: c.upTo(time.Second), Kind: Pause, Target: Client, Role: role, For: lasts})
 		}
 	})
 	if slices.ContainsFunc(c.Work, func(w Work) bool { return w.Has(Scheduled) }) {

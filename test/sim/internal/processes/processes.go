@@ -70,7 +70,8 @@ func Run(ctx context.Context, dir director.Dir, binary, lossyFS string) (err err
 	if c.harness, err = harness.New(options); err != nil {
 		return err
 	}
-	defer c.close()
+	stop := sync.OnceFunc(c.close)
+	defer stop()
 	for _, n := range c.harness.Nodes {
 		if err := c.add(n); err != nil {
 			return err
@@ -83,6 +84,7 @@ func Run(ctx context.Context, dir director.Dir, binary, lossyFS string) (err err
 	defer client.Close()
 	c.admin = kadm.NewClient(client)
 	c.Director.Run(ctx)
+	stop() // it reports a node that has ended by itself
 	result := c.Result()
 	result.Duration = env.History.Now()
 	return dir.WriteResult(result, env.History)

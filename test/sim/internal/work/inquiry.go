@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/test/harness/sqsclient"
 	"balsa/test/internal/history"
-	"balsa/test/queue/sqsclient"
 	"balsa/test/sim/internal/plan"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"balsa/internal/platform"
 	"balsa/internal/priority"
+	"balsa/test/harness/sqsclient"
 	"balsa/test/internal/history"
-	"balsa/test/queue/sqsclient"
 	"balsa/test/sim/internal/plan"
 )
 
