@@ -86,7 +86,8 @@ func (d *Director) awaitProgress(ctx context.Context, since, limit time.Duration
 			return at, nil
 		}
 		if ctx.Err() != nil || time.Now().After(end) {
-			return 0, fmt.Errorf("%d of %d parts of %s have had no %s for %v", parts-len(first), parts, topic, op, limit)
+			return 0, fmt.Errorf("%d of %d parts of %s have had no %s for %v",
+				parts-len(first), parts, topic, op, limit)
 		}
 	}
 }
