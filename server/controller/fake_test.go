@@ -134,8 +134,10 @@ func (f *fakeCluster) elect(id raft.NodeID) {
 
 // fewFeatures are those of a broker that supports none of balsa's own.
 var fewFeatures = featureList{
-	{Name: cluster.FeatureGroup, Max: 1}, {Name: cluster.FeatureMetadata, Min: 7, Max: 30},
-	{Name: cluster.FeatureShare, Max: 1}, {Name: cluster.FeatureTransaction, Max: 2},
+	{Name: cluster.FeatureGroup, Max: 1},
+	{Name: cluster.FeatureMetadata, Min: 7, Max: 30},
+	{Name: cluster.FeatureShare, Max: 1},
+	{Name: cluster.FeatureTransaction, Max: 2},
 }
 
 func (f *fakeCluster) call(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
