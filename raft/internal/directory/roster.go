@@ -18,11 +18,11 @@ const LostID ID = 2
 type State uint8
 
 const (
-	// Unopened: the node has not decided between the next two states yet.
+	// Unopened means that the node has not decided between the next two states yet.
 	Unopened State = iota
-	// Joining: the metadata group has not admitted the directory. All its replicas are joiners.
+	// Joining means that the cluster has not admitted the directory. All its replicas are joiners.
 	Joining
-	// Member: the directory founded the cluster, or was admitted.
+	// Member means that the directory founded the cluster, or was admitted.
 	Member
 )
 

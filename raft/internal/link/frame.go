@@ -15,6 +15,7 @@ import (
 // have the same id and travel in the other.
 type Type uint8
 
+// The types of requests. Their numbers never change.
 const (
 	FrameHello Type = iota + 1
 	FrameHeartbeats
@@ -33,6 +34,7 @@ const (
 )
 
 const (
+	// FrameHeaderLen covers the length, the type and the id.
 	FrameHeaderLen = 4 + 1 + 8
 	// MaxFrame bounds the memory that one frame of a peer can take. The largest frames are an
 	// append of one maximum-size record batch, and a position.

@@ -70,6 +70,7 @@ func (h *Hello) Fields(f *wire.Fields) {
 	}
 }
 
+// DecodeHello decodes the body of a FrameHello, or of its response.
 func DecodeHello(body []byte) (h Hello, err error) {
 	err = Decode(body, &h)
 	return h, err
