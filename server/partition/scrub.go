@@ -101,7 +101,7 @@ func (m *Manager) scrub(ctx context.Context) {
 	for wait := min(confirmAfter, m.sweepInterval()); timers.Sleep(ctx, wait); {
 		now := time.Now()
 		if s.checkFiles(ctx, now); !now.Before(s.recordsDue) {
-			s.checkRecords(ctx, now)
+			s.checkRecords(ctx)
 		}
 		wait = min(time.Until(s.filesDue), time.Until(s.recordsDue))
 	}
@@ -126,16 +126,16 @@ func (s *scrubber) checkFiles(ctx context.Context, now time.Time) {
 }
 
 // checkRecords verifies a segment at once if a read has failed in it, and all others slowly.
-func (s *scrubber) checkRecords(ctx context.Context, now time.Time) {
-	s.recordsDue = now.Add(sweepInterval)
-	budget, found := scrubBytes, false
+func (s *scrubber) checkRecords(ctx context.Context) {
+	budget, found, pause := scrubBytes, false, sweepInterval
 	for _, r := range s.allReplicas() {
+		s.checkFilesIfDue(ctx)
 		if r.takenOut() || r.plog.Failed() != nil || r.plog.Ephemeral() {
 			continue
 		}
 		err := cmp.Or(r.checkStart(), s.verify(ctx, r, &budget))
 		if err != nil && !r.scrub.doubted {
-			s.recordsDue = time.Now().Add(confirmAfter)
+			pause = confirmAfter
 			_ = r.plog.RollAged(time.Nanosecond) // only a sealed segment can be deleted
 			r.bell.Ring()
 		} else {
@@ -144,15 +144,21 @@ func (s *scrubber) checkRecords(ctx context.Context, now time.Time) {
 		r.scrub.doubted, found = err != nil, found || r.group.Unreadable()
 	}
 	s.damage.Store(found)
+	s.recordsDue = time.Now().Add(pause)
+}
+
+// checkFilesIfDue is for checkRecords, which may take many seconds.
+func (s *scrubber) checkFilesIfDue(ctx context.Context) {
+	if now := time.Now(); !now.Before(s.filesDue) {
+		s.checkFiles(ctx, now)
+	}
 }
 
 // verify returns the damage in the replica's log, or nil. Only the periodic pass uses up budget.
 func (s *scrubber) verify(ctx context.Context, r *localReplica, budget *int) error {
 	state, stop := &r.scrub, false
 	read := func(from, end log.Index) (next log.Index, cost int) {
-		if now := time.Now(); !now.Before(s.filesDue) { // a whole segment may take many seconds
-			s.checkFiles(ctx, now)
-		}
+		s.checkFilesIfDue(ctx)
 		defer s.Budget.Yield(ctx, time.Now())
 		next, bytes, err := r.plog.Verify(from, scrubChunk)
 		if err == nil || errors.Is(err, log.ErrCorrupt) { // other errors prove nothing

@@ -63,7 +63,8 @@ const (
 	Overflow
 )
 
-// String returns the text for the dead letter's header (__dlq.errors.message).
+// String returns the text for the dead letter's header (__dlq.errors.message). The texts are stored, and
+// readers compare them, so they never change.
 func (r Reason) String() string {
 	switch r {
 	case Rejected:

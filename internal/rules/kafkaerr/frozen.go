@@ -63,10 +63,10 @@ func WithoutEffect(doc string) bool {
 // for that, so each such message must name its config. Package queue searches for it since 0.2.
 func NamesConfig(err error, name string) bool { return strings.Contains(err.Error(), name) }
 
-// The remaining functions recognise a broker that is too old for a request. Today's brokers need not send
-// these texts.
+// The remaining functions recognise a broker that is too old for a request.
 
-// UnknownConfig says whether a broker does not know a config whose name has one of the prefixes.
+// UnknownConfig says whether a broker does not know a config whose name has one of the prefixes. The text is
+// Kafka's, and each broker sends it.
 func UnknownConfig(err error, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return NamesConfig(err, "config name: "+p) })
 }
