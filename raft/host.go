@@ -180,7 +180,7 @@ func (h *Host) Call(ctx context.Context, to NodeID, service uint8, payload []byt
 	if to == h.node {
 		answer, err := h.answer(ctx, to, service, payload)
 		if _, lacks := errors.AsType[noServiceError](err); lacks {
-			err = fmt.Errorf("call this node: %w", err) // see EncodeError
+			err = fmt.Errorf("call this node: %w", err) // see encodeError
 		}
 		return answer, err
 	}

@@ -50,7 +50,7 @@ func (e noServiceError) Error() string {
 
 func (noServiceError) Unwrap() error { return peererr.ErrNoService }
 
-// EncodeError returns the body of a frameError: a code, then a text for people.
+// encodeError returns the body of a frameError: a code, then a text for people.
 func encodeError(err error) []byte {
 	// A wrapped one comes from a call that a service has made, and that service has run.
 	_, noService := err.(noServiceError) //nolint:errorlint // see above
@@ -70,7 +70,7 @@ func encodeError(err error) []byte {
 	return append([]byte{code}, err.Error()...)
 }
 
-// DecodeError is the inverse of EncodeError. body is not empty.
+// decodeError is the inverse of encodeError. body is not empty.
 func decodeError(body []byte) error {
 	switch body[0] {
 	case codeUnknownGroup:

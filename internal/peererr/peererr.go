@@ -5,5 +5,5 @@ package peererr
 import "errors"
 
 // ErrNoService means that the called node has not registered the service, so it has not carried out
-// the request. An error that a service returns never becomes ErrNoService at its caller.
+// the request. A third node that passes a call on also passes this error back.
 var ErrNoService = errors.New("the node has no such service")

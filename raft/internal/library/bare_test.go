@@ -173,13 +173,14 @@ func (b *bare) RequestVote(_ hraft.ServerID, _ hraft.ServerAddress, req *hraft.R
 type store struct {
 	*hraft.InmemStore
 
-	mu      sync.Mutex               // guards the fields below
-	stored  func([]*hraft.Log) error // is called at the end of StoreLogs; may be nil
-	setErr  error                    // of Set
-	keys    []string                 // that were written, in order
-	reads   []uint64                 // the indexes of GetLog
-	firsts  int                      // the calls of FirstIndex
-	endured int                      // those of them that EndGauge has let return
+	mu      sync.Mutex                        // guards the fields below
+	stored  func([]*hraft.Log) error          // is called at the end of StoreLogs; may be nil
+	called  func(method string, index uint64) // is called first by GetLog and DeleteRange; may be nil
+	setErr  error                             // of Set
+	keys    []string                          // that were written, in order
+	reads   []uint64                          // the indexes of GetLog
+	firsts  int                               // the calls of FirstIndex
+	endured int                               // those of them that EndGauge has let return
 }
 
 // with calls f with the lock.
@@ -200,7 +201,20 @@ func (s *store) StoreLogs(logs []*hraft.Log) error {
 
 func (s *store) GetLog(index uint64, l *hraft.Log) error {
 	s.with(func() { s.reads = append(s.reads, index) })
+	s.call("GetLog", index)
 	return s.InmemStore.GetLog(index, l)
+}
+
+func (s *store) DeleteRange(first, last uint64) error {
+	s.call("DeleteRange", first)
+	return s.InmemStore.DeleteRange(first, last)
+}
+
+func (s *store) call(method string, index uint64) {
+	var called func(string, uint64)
+	if s.with(func() { called = s.called }); called != nil {
+		called(method, index)
+	}
 }
 
 func (s *store) FirstIndex() (uint64, error) {

@@ -3,6 +3,7 @@ package library
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -97,6 +98,115 @@ func TestAcknowledgementHasNoRetryFlag(t *testing.T) {
 			}
 		}
 	})
+}
+
+// asJoiner, for a learner
+func TestAcknowledgementWithRetryFlagCounts(t *testing.T) {
+	withBare(t, func(t *testing.T, b *bare) {
+		noop := b.lead()
+		noop.response.NoRetryBackoff = true
+		if noop.acknowledge(); b.CommitIndex() != 2 {
+			t.Errorf("%d is committed", b.CommitIndex())
+		}
+	})
+}
+
+// groupTransport.beginHeartbeats
+func TestNewMemberGetsAnAppendAtOnce(t *testing.T) {
+	withBare(t, func(t *testing.T, b *bare) {
+		b.lead().acknowledge()
+		b.AddNonvoter("3", "3", 0, 0)
+		if synctest.Wait(); len(b.appends) != 2 {
+			t.Errorf("two followers have got %d appends", len(b.appends))
+		}
+	})
+}
+
+// replicaState.skipUnapplied
+func TestEntryIsReadBeforeItCountsAsApplied(t *testing.T) {
+	withBare(t, func(t *testing.T, b *bare) {
+		b.start()
+		b.askAppend(appendAfter(1, &hraft.Log{Index: 2, Term: 1, Type: hraft.LogNoop}))
+		applied := make(chan uint64, 10)
+		b.store.with(func() { b.store.called = func(string, uint64) { applied <- b.AppliedIndex() } })
+		commit := appendAfter(2)
+		commit.LeaderCommitIndex = 2
+		if b.askAppend(commit); b.AppliedIndex() != 2 || len(applied) == 0 {
+			t.Fatalf("%d is applied, after %d reads", b.AppliedIndex(), len(applied))
+		}
+		for len(applied) > 0 {
+			if <-applied == 2 {
+				t.Error("an entry is read while it counts as applied")
+			}
+		}
+	})
+}
+
+// Group.correctLastEntry
+func TestNoRequestIsTakenWhileEntriesAreRemoved(t *testing.T) {
+	withBare(t, func(t *testing.T, b *bare) {
+		b.start()
+		b.askAppend(appendAfter(1, &hraft.Log{Index: 2, Term: 1}))
+		b.store.with(func() {
+			b.store.called = func(method string, _ uint64) {
+				if method == "DeleteRange" {
+					<-t.Context().Done()
+				}
+			}
+		})
+		conflict := appendAfter(1, &hraft.Log{Index: 2, Term: 2})
+		conflict.Term = 2
+		b.wantBlockedBy(hraft.RPC{Command: conflict})
+	})
+}
+
+// Group.correctLastEntry
+func TestNoRequestIsTakenWhileASnapshotIsStored(t *testing.T) {
+	withBare(t, func(t *testing.T, b *bare) {
+		b.snapshots = heldSnapshots{b.snapshots, t.Context().Done()}
+		b.start()
+		b.wantBlockedBy(hraft.RPC{Reader: strings.NewReader(""), Command: &hraft.InstallSnapshotRequest{
+			RPCHeader: from("2"), SnapshotVersion: 1, Term: 1, LastLogIndex: 9, LastLogTerm: 1,
+			Configuration: hraft.EncodeConfiguration(members("1", "2")), ConfigurationIndex: 1,
+		}})
+	})
+}
+
+// wantBlockedBy passes a request to the library, which must then take no other.
+func (b *bare) wantBlockedBy(request hraft.RPC) {
+	b.t.Helper()
+	answers := make(chan hraft.RPCResponse, 2)
+	request.RespChan = answers
+	b.requests <- request
+	synctest.Wait()
+	select {
+	case b.requests <- hraft.RPC{Command: appendAfter(1), RespChan: answers}:
+		b.t.Error("the library takes the next request")
+	default:
+	}
+}
+
+// heldSnapshots has sinks whose Close fails when release is closed.
+type heldSnapshots struct {
+	hraft.SnapshotStore
+	release <-chan struct{}
+}
+
+type heldSink struct {
+	hraft.SnapshotSink
+	release <-chan struct{}
+}
+
+func (s heldSnapshots) Create(
+	version hraft.SnapshotVersion, index, term uint64, c hraft.Configuration, cIndex uint64, via hraft.Transport,
+) (hraft.SnapshotSink, error) {
+	sink, err := s.SnapshotStore.Create(version, index, term, c, cIndex, via)
+	return heldSink{sink, s.release}, err
+}
+
+func (s heldSink) Close() error {
+	<-s.release
+	return errors.New("the test is over")
 }
 
 // appendAfter returns a request of server 2 as the leader of term 1.

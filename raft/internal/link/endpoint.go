@@ -17,7 +17,7 @@ import (
 // call. All methods are safe for concurrent use.
 type Endpoint struct {
 	Node        int32
-	Incarnation uint64         // see hello
+	Incarnation uint64         // see Hello
 	Cluster     func() string  // returns "" while the id is unknown
 	Pool        *bytepool.Pool // for the memory of frames
 	Logger      *slog.Logger
