@@ -98,6 +98,3 @@ func (c *Client) Call(ctx context.Context, action string, request Fields, answer
 	}
 	return nil
 }
-
-// pause is the time between two calls of Repeat.
-const pause = 50 * time.Millisecond
