@@ -150,7 +150,8 @@ func TestNoEndlessKeyForALoginThatEnds(t *testing.T) {
 		w := newWorld(t)
 		var lifetime time.Duration
 		w.control = func(req kmsg.Request) (kmsg.Response, error) {
-			lifetime = time.Duration(req.(*kmsg.CreateDelegationTokenRequest).MaxLifetimeMillis) * time.Millisecond
+			millis := req.(*kmsg.CreateDelegationTokenRequest).MaxLifetimeMillis
+			lifetime = time.Duration(millis) * time.Millisecond
 			return &kmsg.CreateDelegationTokenResponse{Version: 3, TokenID: "key", HMAC: []byte("secret")}, nil
 		}
 		w.session = w.dispatcher.Open(Connection{Principal: alice.Principal, Expires: time.Now().Add(left)})

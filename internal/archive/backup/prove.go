@@ -68,26 +68,27 @@ func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image, changed
 	for _, c := range chains {
 		whole := c.isCurrent() && c.mark.Time <= p.at && c.mark.Next >= c.bornNext &&
 			!c.isSuspect(reliable) && !c.lacksSegments
-		since := extend(c.provenSince, whole, cut)
+		since := extend(c.provenSince, whole, p.at)
 		p.stale, c.provenSince = p.stale || since != c.provenSince, since
 	}
 	m := &w.metadata
 	whole := image != nil && m.image != nil && m.image.Version >= changed && m.copyTime > reliable &&
 		m.retentionTime != 0 && time.Since(w.Audit().at) < auditLife
-	if p.metadataSince = extend(p.metadataSince, whole, cut); whole {
+	if p.metadataSince = extend(p.metadataSince, whole, p.at); whole {
 		p.setTopics(m.image, cut) // a restore reads the stored version, which may be newer than image
 	} else {
 		p.setTopics(nil, cut)
 	}
 }
 
-// extend returns the beginning of a series of whole rounds after one more round.
-func extend(since int64, whole bool, cut int64) int64 {
+// extend returns the beginning of a series of whole rounds after one more round. at is the time of its
+// objects, not its cut: after the clock was set back, the cut may be that of a round that was not whole.
+func extend(since int64, whole bool, at int64) int64 {
 	switch {
 	case !whole:
 		return 0
 	case since == 0:
-		return cut
+		return at
 	}
 	return since
 }

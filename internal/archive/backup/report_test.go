@@ -103,6 +103,31 @@ func TestThePointStopsWithoutProof(t *testing.T) {
 	}
 }
 
+// The second round with the same cut is whole, but its objects have a later time.
+func TestAClockThatIsSetBackProvesNoEarlierRound(t *testing.T) {
+	f := newFixture(t)
+	f.audit()
+	f.round()
+	f.round()
+	f.depose(true)
+	f.round()
+	f.Fill(1)
+	lacking := f.round()
+	f.depose(false)
+	f.now = f.now.Add(-Period)
+	for range 4 {
+		f.round()
+	}
+	if f.confirmed() <= lacking {
+		t.Error("the point stands still")
+	}
+	report := *f.writer.Report()
+	report.Rounds = []int64{lacking} // the last one that another node has
+	if point, _ := Confirm([]*Report{&report}); point != 0 {
+		t.Error("a round without the partition is confirmed")
+	}
+}
+
 func TestANewLeaderIsNotLateWithoutANewEntry(t *testing.T) {
 	f := newFixture(t)
 	f.Fill(2)

@@ -60,10 +60,6 @@ type health05 struct {
 // Fields implements peer.Message.
 func (h *health05) Fields(f *peer.Fields) { f.JSON(h) }
 
-func (h health05) disk() Disk {
-	return Disk{Condition: h.Condition, Slowest: h.Slowest, Fastest: h.Fastest}
-}
-
 func (r *Report) outages05() outages05 {
 	o := outages05{numbered05{r.Process, r.Number}, map[raft.GroupID]log.Epoch{}}
 	maps.Copy(o.groups, r.Replicas.NotLed)
@@ -71,10 +67,6 @@ func (r *Report) outages05() outages05 {
 		o.groups[id] = 0
 	}
 	return o
-}
-
-func (r *Report) health05() health05 {
-	return health05{r.Disk.Condition, r.Disk.Slowest, r.Disk.Fastest}
 }
 
 // recordOutages05 stores the replicas of a node, unless a later message or a Report of that process is known.
@@ -95,8 +87,8 @@ func (r *Reporter) serve05() {
 		return t.row(t.self).outages05(), nil
 	})
 	peer.Handle(peers, healthService05, func(_ context.Context, from raft.NodeID, h health05) (health05, error) {
-		t.changeRow(from, func(known *row) { known.Disk, known.received = h.disk(), time.Now() })
-		return t.row(t.self).health05(), nil
+		t.changeRow(from, func(known *row) { known.Disk, known.received = Disk(h), time.Now() })
+		return health05(t.row(t.self).Disk), nil
 	})
 }
 
@@ -114,14 +106,14 @@ func (r *Reporter) exchange05(ctx context.Context, node raft.NodeID, own *Report
 			return nil, errWasStarting
 		}
 	}
-	health, err := peer.Call(ctx, r.config.Peers, node, healthService05, own.health05())
+	health, err := peer.Call(ctx, r.config.Peers, node, healthService05, health05(own.Disk))
 	if err == nil && process != r.table.links.Incarnation(node) {
 		err = errWasStarting
 	}
 	return func(known *row) {
 		known.recordOutages05(outages)
 		known.version, known.Has, known.listed = version{Process: process}, own.version, version{}
-		known.Stage, known.Services, known.Disk, known.received = Serving, services05, health.disk(), time.Now()
+		known.Stage, known.Services, known.Disk, known.received = Serving, services05, Disk(health), time.Now()
 	}, err
 }
 
