@@ -82,7 +82,22 @@ func (b *bare) lead() sentAppend {
 	b.t.Helper()
 	b.start()
 	b.ask(&hraft.TimeoutNowRequest{RPCHeader: from("2")})
-	return b.nextAppend()
+	return b.nextEntries()
+}
+
+// nextEntries returns the next append that has entries. A replicator may run before they are stored, so
+// it acknowledges empty ones.
+func (b *bare) nextEntries() sentAppend {
+	b.t.Helper()
+	for range 10 {
+		a := b.nextAppend()
+		if len(a.Entries) > 0 {
+			return a
+		}
+		a.acknowledge()
+	}
+	b.t.Fatal("the library sends no entries")
+	return sentAppend{}
 }
 
 // propose appends commands, and waits until they are stored.

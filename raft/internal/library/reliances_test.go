@@ -50,7 +50,7 @@ func TestEntryThatStoreLogsChangesIsAppliedAsChanged(t *testing.T) {
 		})
 		extensions := []byte{0}
 		f := b.ApplyLog(hraft.Log{Data: []byte("stale"), Extensions: extensions}, 0)
-		b.nextAppend().acknowledge()
+		b.nextEntries().acknowledge()
 		if err := f.Error(); err != nil || len(b.machine.Logs()) > 0 || extensions[0] != 1 {
 			t.Errorf("applied %q; the proposer sees %v and %v", b.machine.Logs(), extensions, err)
 		}
