@@ -40,27 +40,17 @@ type scrubState struct {
 	doubted   bool // the last round has found a fault
 }
 
-// damage is the result of a check of one replica. The zero value says that the replica is intact.
-type damage struct {
-	lostFiles error // a file was deleted or replaced
-	records   error // some records cannot be read
-}
-
-// report acts on the result of a check. A replica that has lost files stops, until they are back or the other
-// voters rebuild it. One with damaged records stays open, because the rest of its log may be the only copy.
-func (m *Manager) report(ctx context.Context, r *localReplica, d damage) {
-	if d.lostFiles != nil {
-		_ = r.group.Outdate(d.lostFiles) // it fails only for an ephemeral replica
-		return
-	}
+// setDamage notes whether a replica has damaged records. It stays open, because the rest of its log may be the
+// only copy.
+func (m *Manager) setDamage(ctx context.Context, r *localReplica, damage error) {
 	was := r.group.Unreadable()
-	if r.group.SetUnreadable(ctx, d.records != nil); was == (d.records != nil) {
+	if r.group.SetUnreadable(ctx, damage != nil); was == (damage != nil) {
 		return
 	}
-	if d.records == nil {
+	if damage == nil {
 		m.Logger.Info("a replica can read all its records again", "group", r.id)
 	} else if t := m.image.Load().Topics[r.id.Topic]; t != nil {
-		m.Logger.Error("a replica has damaged records", "topic", t.Name, "partition", r.id.Partition, "err", d.records)
+		m.Logger.Error("a replica has damaged records", "topic", t.Name, "partition", r.id.Partition, "err", damage)
 	}
 }
 
@@ -71,12 +61,13 @@ func (m *Manager) HasDamage() bool { return m.damage.Load() }
 // again whose LogsDir was away.
 func (m *Manager) CheckAllFiles() {
 	for _, r := range m.allReplicas() {
-		m.hasFiles(context.Background(), r)
+		r.hasFiles()
 	}
 }
 
-// hasFiles reports whether a replica goes on with its files.
-func (m *Manager) hasFiles(ctx context.Context, r *localReplica) bool {
+// hasFiles reports whether a replica goes on with its files. One that has lost files stops, until they are
+// back or the other voters rebuild it.
+func (r *localReplica) hasFiles() bool {
 	if r.takenOut() || r.plog.Ephemeral() {
 		return false
 	}
@@ -84,7 +75,7 @@ func (m *Manager) hasFiles(ctx context.Context, r *localReplica) bool {
 	if !errors.Is(err, log.ErrCorrupt) {
 		return true
 	}
-	m.report(ctx, r, damage{lostFiles: err})
+	_ = r.group.Outdate(err) // it fails only for an ephemeral replica
 	return false
 }
 
@@ -100,7 +91,7 @@ func (m *Manager) scrub(ctx context.Context) {
 	s := scrubber{Manager: m}
 	for wait := min(confirmAfter, m.sweepInterval()); timers.Sleep(ctx, wait); {
 		now := time.Now()
-		if s.checkFiles(ctx, now); !now.Before(s.recordsDue) {
+		if s.checkFiles(now); !now.Before(s.recordsDue) {
 			s.checkRecords(ctx)
 		}
 		wait = min(time.Until(s.filesDue), time.Until(s.recordsDue))
@@ -108,7 +99,7 @@ func (m *Manager) scrub(ctx context.Context) {
 }
 
 // checkFiles goes on after the replica at which its last call has stopped.
-func (s *scrubber) checkFiles(ctx context.Context, now time.Time) {
+func (s *scrubber) checkFiles(now time.Time) {
 	s.filesDue = now.Add(s.sweepInterval())
 	if mounted, _ := s.FS.Exists(s.logsDir); !mounted {
 		return // the volume may only be unmounted, and the whole node withdraws
@@ -119,7 +110,7 @@ func (s *scrubber) checkFiles(ctx context.Context, now time.Time) {
 		s.mu.RUnlock()
 	}
 	for intact := 0; intact < fileChecks && len(s.unchecked) > 0; s.unchecked = s.unchecked[1:] {
-		if r := s.lookup(s.unchecked[0]); r != nil && s.hasFiles(ctx, r) {
+		if r := s.lookup(s.unchecked[0]); r != nil && r.hasFiles() {
 			intact++
 		}
 	}
@@ -129,7 +120,7 @@ func (s *scrubber) checkFiles(ctx context.Context, now time.Time) {
 func (s *scrubber) checkRecords(ctx context.Context) {
 	budget, found, pause := scrubBytes, false, sweepInterval
 	for _, r := range s.allReplicas() {
-		s.checkFilesIfDue(ctx)
+		s.checkFilesIfDue()
 		if r.takenOut() || r.plog.Failed() != nil || r.plog.Ephemeral() {
 			continue
 		}
@@ -139,7 +130,7 @@ func (s *scrubber) checkRecords(ctx context.Context) {
 			_ = r.plog.RollAged(time.Nanosecond) // only a sealed segment can be deleted
 			r.bell.Ring()
 		} else {
-			s.report(ctx, r, damage{records: err})
+			s.setDamage(ctx, r, err)
 		}
 		r.scrub.doubted, found = err != nil, found || r.group.Unreadable()
 	}
@@ -148,9 +139,9 @@ func (s *scrubber) checkRecords(ctx context.Context) {
 }
 
 // checkFilesIfDue is for checkRecords, which may take many seconds.
-func (s *scrubber) checkFilesIfDue(ctx context.Context) {
+func (s *scrubber) checkFilesIfDue() {
 	if now := time.Now(); !now.Before(s.filesDue) {
-		s.checkFiles(ctx, now)
+		s.checkFiles(now)
 	}
 }
 
@@ -158,7 +149,7 @@ func (s *scrubber) checkFilesIfDue(ctx context.Context) {
 func (s *scrubber) verify(ctx context.Context, r *localReplica, budget *int) error {
 	state, stop := &r.scrub, false
 	read := func(from, end log.Index) (next log.Index, cost int) {
-		s.checkFilesIfDue(ctx)
+		s.checkFilesIfDue()
 		defer s.Budget.Yield(ctx, time.Now())
 		next, bytes, err := r.plog.Verify(from, scrubChunk)
 		if err == nil || errors.Is(err, log.ErrCorrupt) { // other errors prove nothing

@@ -81,8 +81,8 @@ func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image, changed
 	}
 }
 
-// extend returns the beginning of a series of whole rounds after one more round. at is the time of its
-// objects, not its cut: after the clock was set back, the cut may be that of a round that was not whole.
+// extend returns the beginning of a series of whole rounds after one more round. The parameter at is the time
+// of that round's objects. Its cut would not do: a clock that was set back repeats the cuts of earlier rounds.
 func extend(since int64, whole bool, at int64) int64 {
 	switch {
 	case !whole:
