@@ -90,16 +90,20 @@ type scrubber struct {
 func (m *Manager) scrub(ctx context.Context) {
 	s := scrubber{Manager: m}
 	for wait := min(confirmAfter, m.sweepInterval()); timers.Sleep(ctx, wait); {
-		now := time.Now()
-		if s.checkFiles(now); !now.Before(s.recordsDue) {
+		if s.checkFilesIfDue(); !time.Now().Before(s.recordsDue) {
 			s.checkRecords(ctx)
 		}
 		wait = min(time.Until(s.filesDue), time.Until(s.recordsDue))
 	}
 }
 
-// checkFiles goes on after the replica at which its last call has stopped.
-func (s *scrubber) checkFiles(now time.Time) {
+// checkFilesIfDue continues after the last replica that it has checked. checkRecords calls it too, because a
+// round of that may take many seconds.
+func (s *scrubber) checkFilesIfDue() {
+	now := time.Now()
+	if now.Before(s.filesDue) {
+		return
+	}
 	s.filesDue = now.Add(s.sweepInterval())
 	if mounted, _ := s.FS.Exists(s.logsDir); !mounted {
 		return // the volume may only be unmounted, and the whole node withdraws
@@ -136,13 +140,6 @@ func (s *scrubber) checkRecords(ctx context.Context) {
 	}
 	s.damage.Store(found)
 	s.recordsDue = time.Now().Add(pause)
-}
-
-// checkFilesIfDue is for checkRecords, which may take many seconds.
-func (s *scrubber) checkFilesIfDue() {
-	if now := time.Now(); !now.Before(s.filesDue) {
-		s.checkFiles(now)
-	}
 }
 
 // verify returns the damage in the replica's log, or nil. Only the periodic pass uses up budget.

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"balsa/log/vfs"
 	"balsa/raft"
 )
 
@@ -51,6 +52,33 @@ func TestScrubberReportsDamagedRecords(t *testing.T) {
 		synctest.Wait()
 		if !f.manager.HasDamage() || len(f.manager.Groups()) != 1 {
 			t.Errorf("damage: %t, open replicas: %d", f.manager.HasDamage(), len(f.manager.Groups()))
+		}
+	})
+}
+
+// slowExists counts the calls of Exists, each of which takes a millisecond.
+type slowExists struct {
+	vfs.FS
+	calls int
+}
+
+func (s *slowExists) Exists(path string) (bool, error) {
+	s.calls++
+	time.Sleep(time.Millisecond)
+	return s.FS.Exists(path)
+}
+
+// Checks take time, so those of files and of records come due at different moments.
+func TestScrubberChecksFilesOncePerInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rounds = 12
+		f := newFixture(t, nil)
+		fs := &slowExists{FS: f.fs}
+		f.manager.FS = fs
+		ctx, stop := context.WithTimeout(t.Context(), rounds*sweepInterval)
+		defer stop()
+		if f.manager.scrub(ctx); fs.calls != rounds {
+			t.Errorf("%d checks of files in %d intervals", fs.calls, rounds)
 		}
 	})
 }
