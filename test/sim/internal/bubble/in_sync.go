@@ -15,6 +15,7 @@ import (
 	"balsa/server/partition"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"
+	"balsa/test/sim/internal/plan"
 )
 
 // inSync checks that a replica returns to the ISR only when it has caught up. It needs the records
@@ -69,6 +70,7 @@ func (c *inSync) lookAt(r replica, topic string, now time.Duration, added bool) 
 		return
 	}
 	since := max(subject.began, c.assigned[r])
+	judgedFrom := max(subject.began+c.answerDelay(), since)
 	for _, n := range c.memberNodes() {
 		b, s := n.serving.Load(), n.server()
 		if s == nil || b == subject || !b.ready() || b.began > since {
@@ -82,11 +84,15 @@ func (c *inSync) lookAt(r replica, topic string, now time.Duration, added bool) 
 			c.seenOut[v] = c.looked // it was no replica then, and so not in the ISR
 		}
 		out, wasOut := c.seenOut[v]
-		if !s.InSync(r.node, r.group.Topic, r.group.Partition) {
+		listed := s.InSync(r.node, r.group.Topic, r.group.Partition)
+		if c.node(int32(r.node)).serving.Load() != subject {
+			return // InSync waited for a stalled node, and the files are no longer those of subject
+		}
+		if !listed {
 			c.seenOut[v] = now
 			continue
 		}
-		if delete(c.seenOut, v); !wasOut || out < since || now-out > 2*lookInterval {
+		if delete(c.seenOut, v); !wasOut || out < judgedFrom || now-out > 2*lookInterval {
 			continue
 		}
 		files, needs := c.node(int32(r.node)).disk.Files(), c.acknowledgedEnd(topic, r.group.Partition, since)
@@ -98,6 +104,19 @@ func (c *inSync) lookAt(r replica, topic string, now time.Duration, added bool) 
 				n.id, r.node, topic, r.group.Partition, has, needs)
 		}
 	}
+}
+
+// answerDelay returns how long a true answer of a process can take effect after that process has
+// ended: it crosses the network, and the functions that receive and apply it may each stall. No
+// broker can prevent that, because a stall may follow its last test of the sender.
+func (c *inSync) answerDelay() time.Duration {
+	var stall time.Duration
+	for _, s := range c.plan.Steps {
+		if s.Kind == plan.Stall {
+			stall = max(stall, time.Duration(s.Value))
+		}
+	}
+	return c.plan.Settings.Latency + c.plan.Settings.Distance + 2*stall
 }
 
 // acknowledgedEnd returns the offset behind the records that were acknowledged before a time.
