@@ -209,6 +209,25 @@ func TestAFailedUploadOfASnapshotIsNoLoss(t *testing.T) {
 	}
 }
 
+func TestADamagedSnapshotThatWasReplacedNeedsNoObjects(t *testing.T) {
+	f := newFixture(t)
+	f.audit()
+	for range 3 {
+		f.Fill(1)
+		f.round()
+	}
+	f.Store.Damage(f.objects(kindSnapshots)[0], -1)
+	f.lose(f.objects(kindEntries)[1])
+	if a := f.audit(); a.Lost != 1 {
+		t.Fatalf("%+v", a)
+	}
+	f.round()
+	f.round()
+	if got, plan := f.restore(f.confirmed()); len(got) != 3 || len(plan.Losses) > 0 {
+		t.Errorf("%d records, losses %v", len(got), plan.Losses)
+	}
+}
+
 func TestAFailedLastRoundIsAnError(t *testing.T) {
 	f := newFixture(t)
 	f.round()

@@ -144,13 +144,17 @@ func (p *Plan) findSnapshots(ctx context.Context) error {
 		}
 		for _, s := range read.value {
 			g := groups[s.ID]
-			if g != nil && p.reader.skipDamaged(read.key, s.damage) {
+			if g == nil {
+				continue
+			}
+			isDamaged := p.reader.skipDamaged(read.key, s.damage)
+			if !g.prefers(&s) {
+				continue // the group needs no objects of that time, whether s is damaged or not
+			}
+			if isDamaged {
 				if p.since = min(p.since, read.key.time); !g.young && damaged[g] == nil {
 					damaged[g] = &s
 				}
-				continue
-			}
-			if g == nil || !g.prefers(&s) {
 				continue
 			}
 			if g.Snapshot == nil {
