@@ -4,39 +4,38 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/server/config"
 )
 
 // readyCmd is the health check of containers, whose image has nothing but balsa in it.
 type readyCmd struct {
-	AdminListen string        `env:"BALSA_ADMIN_LISTEN" default:"localhost:9292" placeholder:"HOST:PORT" help:"Admin port of the server (default localhost:9292, environment ${env})."`
+	AdminListen string        `placeholder:"HOST:PORT" help:"Admin port of the server (default: from the server's settings)."`
 	CaughtUp    bool          `help:"Also fail while replicas of the server are behind their leaders."`
 	Timeout     time.Duration `default:"5s" help:"How long the server may take to answer."`
 }
 
 // Help is shown below the flags.
 func (c *readyCmd) Help() string {
-	return `It exits with 0 if the server serves clients, with 1 and the reasons if it does not, and with 3 if there is no answer.`
+	return `It exits with 0 if the server serves clients, with 1 and the reasons if it does not,
+and with 3 if there is no answer.
+It reads the server's variables and BALSA_CONFIG. In the image it also reads the flags in the container's command.`
 }
 
 // Run asks the server at /readyz.
 func (c *readyCmd) Run(ctx context.Context, std *cli.Streams) error {
-	host, port, err := net.SplitHostPort(c.AdminListen)
+	address, err := c.address()
 	if err != nil {
-		return cli.Usagef("for example --admin-listen localhost:9292",
-			"--admin-listen %q is not host:port", c.AdminListen)
+		return err
 	}
-	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-		host = ""
-	}
-	address := net.JoinHostPort(cmp.Or(host, "localhost"), port)
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	page := address + "/readyz"
@@ -47,6 +46,10 @@ func (c *readyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if status == http.StatusBadRequest { // the port speaks TLS
 		status, reasons, err = askReady(ctx, "https://"+page)
 	}
+	if err != nil && !errors.Is(err, context.Canceled) {
+		hint := "is the server running? if its admin port is elsewhere, name it with --admin-listen HOST:PORT"
+		return &cli.Error{Err: err, Hint: hint, Code: cli.ExitUnreachable}
+	}
 	if err != nil {
 		return err
 	}
@@ -55,6 +58,25 @@ func (c *readyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	_, err = fmt.Fprintln(std.Out, "ready")
 	return err
+}
+
+// address returns the address at which this machine reaches the admin port.
+func (c *readyCmd) address() (string, error) {
+	listen := c.AdminListen
+	if listen == "" {
+		// A mistake in another setting does not matter here: the server reports it.
+		cfg, _ := localConfig(containerCommand())
+		listen = cmp.Or(cfg.AdminListen, os.Getenv("BALSA_ADMIN_LISTEN"), config.DefaultAdminListen)
+	}
+	if listen == config.NoAddress {
+		return "", cli.Usagef("remove that setting: by default only the server's own machine reaches the port",
+			"admin-listen is %s, so the server has no port that says whether it is ready", listen)
+	}
+	address, ok := localAddress(listen)
+	if !ok {
+		return "", cli.Usagef("for example --admin-listen localhost:9292", "--admin-listen %q is not host:port", listen)
+	}
+	return address, nil
 }
 
 // maxReasons limits the answer.

@@ -28,7 +28,8 @@ func TestReady(t *testing.T) {
 			try(t, "", "ready").exits(cli.ExitFailed, "the node is starting")
 		})
 	}
-	try(t, "", "ready", "--admin-listen", "127.0.0.1:1").exits(cli.ExitUnreachable)
+	try(t, "", "ready", "--admin-listen", "127.0.0.1:1").exits(cli.ExitUnreachable, "--admin-listen HOST:PORT")
+	try(t, "", "ready", "--admin-listen", "none").exits(cli.ExitUsage, "remove that setting")
 }
 
 func TestReadyCaughtUp(t *testing.T) {
@@ -39,4 +40,11 @@ func TestReadyCaughtUp(t *testing.T) {
 	}))
 	defer admin.Close()
 	try(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()).exits(cli.ExitFailed)
+}
+
+func TestReadyFindsThePortInTheFile(t *testing.T) {
+	admin := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer admin.Close()
+	t.Setenv("BALSA_CONFIG", writeFile(t, "balsa.yaml", "admin-listen: "+admin.Listener.Addr().String()))
+	try(t, "", "ready").exits(cli.ExitOK)
 }

@@ -167,16 +167,9 @@ func runOnce(ctx context.Context, std *cli.Streams, cfg config.Config, initial *
 
 // load reads the configuration. It reads the file only once, because the file may be a pipe.
 func (c *serverCmd) load(flags map[string]any) (config.Config, *initialConfig, *daemon.Sources, error) {
-	fromFile, err := daemon.ReadSettingsFile(c.Config)
+	fromFile, sources, err := c.gather(flags)
 	if err != nil {
 		return config.Config{}, nil, nil, err
-	}
-	sources, err := daemon.GatherSources(fromFile, os.Environ(), flags)
-	if err != nil {
-		return config.Config{}, nil, nil, err
-	}
-	if c.InContainer {
-		sources.UseContainerDefaults()
 	}
 	cfg, err := sources.Merge()
 	if err != nil {
@@ -184,6 +177,19 @@ func (c *serverCmd) load(flags map[string]any) (config.Config, *initialConfig, *
 	}
 	initial, err := mergeInitial(fromFile, os.Environ(), cfg)
 	return cfg, initial, sources, err
+}
+
+// gather returns the settings of the file, and those of all sources.
+func (c *serverCmd) gather(flags map[string]any) (map[string]daemon.GivenValue, *daemon.Sources, error) {
+	fromFile, err := daemon.ReadSettingsFile(c.Config)
+	if err != nil {
+		return nil, nil, err
+	}
+	sources, err := daemon.GatherSources(fromFile, os.Environ(), flags)
+	if err == nil && c.InContainer {
+		sources.UseContainerDefaults()
+	}
+	return fromFile, sources, err
 }
 
 // slowStart is the time after which a server that does not serve yet logs the reason.

@@ -20,6 +20,9 @@ import (
 // that broker's variables. Elsewhere they belong to other programs.
 const imageVariable = envPrefix + "IN_IMAGE=true"
 
+// InImage reports whether an environment is that of the container image.
+func InImage(environ []string) bool { return slices.Contains(environ, imageVariable) }
+
 // The config num.partitions is KAFKA_NUM_PARTITIONS in Apache Kafka's image, and KAFKA_CFG_NUM_PARTITIONS in
 // Bitnami's.
 const kafkaPrefix, bitnamiPrefix = "KAFKA_", "KAFKA_CFG_"

@@ -39,7 +39,7 @@ func GatherSources(fromFile map[string]GivenValue, environ []string, flags map[s
 		fromFlags[name] = GivenValue{value, "--" + name}
 	}
 	s := &Sources{ranked: []source{fromFile, fromEnvironment, fromFlags}, ignored: foreign}
-	if slices.Contains(environ, imageVariable) {
+	if InImage(environ) {
 		err = s.addBrokerVariables(environ)
 	}
 	return s, err
