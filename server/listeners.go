@@ -77,7 +77,8 @@ func (l *clientListener) openTLS(stores map[tlsfiles.Files]*tlsfiles.Store, logg
 }
 
 // principalOf returns the user that a client's certificate names. With sasl the name does not
-// count, because the client logs in as well.
+// count, because the client logs in as well. A reserved name is allowed if a mapping rule spells it
+// out, or if the cluster's own CA has signed the certificate: then no outside issuer has chosen it.
 func (s *Server) principalOf(c *x509.Certificate, mapping *tlsfiles.Mapping, sasl bool) (acl.Principal, error) {
 	subject := tlsfiles.Subject(c)
 	name, literal, ok := mapping.Match(subject)

@@ -43,7 +43,8 @@ const (
 )
 
 // JobsLevel is the level of queue.version at which all brokers know fair queues, per-key limits,
-// priorities, schedules and delays of more than 12 hours.
+// priorities, schedules and delays of more than 12 hours. Below it, a Kafka producer's delay ends
+// after 12 hours, and other senders refuse a longer one.
 const JobsLevel = 3
 
 // PauseLevel is the level of queue.version at which all brokers know paused groups, the later

@@ -14,7 +14,7 @@ import (
 )
 
 // lost are the names of the first release that 0.2 changed. To undo that would break the
-// programs of 0.2. The list is closed, and docs/upgrade.md has it too.
+// programs of 0.2. The list is closed, and docs/internals/programs-for-0.1.md has it too.
 func lost() []string {
 	return []string{
 		// Methods that interfaces got.
@@ -100,13 +100,13 @@ func TestPackages(t *testing.T) {
 }
 
 func TestLostNamesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/upgrade.md")
+	page, err := os.ReadFile("../../docs/internals/programs-for-0.1.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range lost() {
 		if short := strings.NewReplacer("(*", "", ")", "").Replace(path.Base(name)); !strings.Contains(string(page), "`"+short+"`") {
-			t.Errorf("docs/upgrade.md does not name %s", short)
+			t.Errorf("docs/internals/programs-for-0.1.md does not name %s", short)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (c Condition) Remedy() string {
 		return "delete topics, shorten their retention, or add space"
 	case Lost:
 		return "put the files or the volume back, and restart the node if they are copies; " +
-			"if they are gone, see docs/cluster.md#replace-a-lost-disk"
+			"if they are gone, see docs/lost-disk.md"
 	default:
 		return "see `dmesg` there, and repair or replace the disk; the node returns when the disk works"
 	}

@@ -84,7 +84,7 @@ func (e *examination) judgeNodes() []finding {
 				"node %d answers here at %s, but the other nodes hear nothing from it", n.id, n.address))
 		default:
 			remedy := "start it; its log says why it stopped. " +
-				"If its disk is lost, see docs/cluster.md#replace-a-lost-disk"
+				"If its disk is lost, see docs/lost-disk.md"
 			found = append(found, faultf(remedy, "node %d at %s is %s", n.id, n.address, n.down))
 		}
 	}
