@@ -44,8 +44,15 @@ func (s *Server) console() (*console.Console, error) {
 	return console.New(c)
 }
 
-// isOwnHost says whether a name is this machine's, or one that Kafka clients find this broker by.
+// isOwnHost says whether a name is this machine's, an extra name, or one that Kafka clients find this
+// broker by.
 func (s *Server) isOwnHost(name string) bool {
+	_, domain, _ := strings.Cut(name, ".")
+	for _, extra := range s.config.ExtraNames {
+		if strings.EqualFold(extra, name) || strings.EqualFold(extra, "*."+domain) {
+			return true
+		}
+	}
 	if own, err := os.Hostname(); err == nil && strings.EqualFold(own, name) {
 		return true
 	}

@@ -77,3 +77,21 @@ func TestConsole(t *testing.T) {
 		}
 	}
 }
+
+func TestConsoleAnswersToExtraNames(t *testing.T) {
+	c := config.Default()
+	c.Listen, c.DataDir, c.ExtraNames = "127.0.0.1:0", t.TempDir(), []string{"Balsa.example", "*.apps.example"}
+	web, err := startServer(t, c, slog.DiscardHandler).console()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for host, want := range map[string]int{
+		"balsa.example:9292": http.StatusOK, "a.apps.example": http.StatusOK,
+		"a.balsa.example": http.StatusMisdirectedRequest, "a.b.apps.example": http.StatusMisdirectedRequest,
+	} {
+		page := httptest.NewRecorder()
+		if web.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "http://"+host+"/topics", nil)); page.Code != want {
+			t.Errorf("%s: %d, want %d", host, page.Code, want)
+		}
+	}
+}

@@ -59,6 +59,8 @@ func TestValidateNamesTheSetting(t *testing.T) {
 		{"num-partitions: 10001: must be between 1 and 10000", func(c *Config) { c.NumPartitions = 10_001 }},
 		{"default-replication-factor: -1: must be at least 1, or 0", func(c *Config) { c.Replication = -1 }},
 		{"default-replication-factor: 2: must be at most 1, the number of brokers", func(c *Config) { c.Replication = 2 }},
+		{`extra-names: "a.example:443": must be`, func(c *Config) { c.ExtraNames = []string{"::1", "a.example:443"} }},
+		{"extra-names: 101 names", func(c *Config) { c.ExtraNames = strings.Fields(strings.Repeat("*.a ", 101)) }},
 		{`log-level: "loud": must be one of debug, info, warn, error`, func(c *Config) { c.LogLevel = "loud" }},
 		{`log-format: "xml": must be one of text, json`, func(c *Config) { c.LogFormat = "xml" }},
 		{`replica-selector-class: "rack": must be one of`, func(c *Config) { c.ReplicaSelector = "rack" }},

@@ -19,6 +19,9 @@ type Security struct {
 	AdvertisedListeners string `yaml:"advertised-listeners" koanf:"advertised-listeners" kafka:"advertised.listeners"`
 	ProtocolMap         string `yaml:"listener-security-protocol-map" koanf:"listener-security-protocol-map" kafka:"listener.security.protocol.map"`
 
+	// ExtraNames are names under which clients reach the node through a load balancer or a proxy.
+	ExtraNames []string `yaml:"extra-names" koanf:"extra-names" help:"More host names and IP addresses of this node, such as a load balancer's or *.example.com. The console answers to them, and with secure the certificate has them."`
+
 	TLSCert       string `yaml:"tls-cert" koanf:"tls-cert" kafka:"ssl.keystore.location"`             // file with the certificate chain in PEM
 	TLSKey        string `yaml:"tls-key" koanf:"tls-key"`                                             // file with its private key in PEM
 	TLSClientCA   string `yaml:"tls-client-ca" koanf:"tls-client-ca" kafka:"ssl.truststore.location"` // file with the authorities of clients' certificates

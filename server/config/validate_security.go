@@ -2,6 +2,7 @@ package config
 
 import (
 	"maps"
+	"net"
 	"net/url"
 	"regexp"
 	"slices"
@@ -11,6 +12,14 @@ import (
 
 // listenerName is what Kafka allows as the name of a listener.
 var listenerName = regexp.MustCompile(`^[A-Z0-9_-]{1,100}$`)
+
+// hostName matches the names that a certificate can have.
+var hostName = regexp.MustCompile(`^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$`)
+
+const (
+	maxHostName   = 253
+	maxExtraNames = 100 // Java refuses a certificate that is larger than 32 KiB
+)
 
 func (c *Config) validateListeners(v *validation) {
 	if len(c.Listeners) == 0 {
@@ -87,6 +96,12 @@ func (c *Config) validateKafkaForms(v *validation, names map[string]bool) {
 
 func (s *Security) validate(v *validation) {
 	v.check(s.TLSKey == "" || s.TLSCert != "", "tls-key: %s: needs the certificate of this key: set tls-cert", s.TLSKey)
+	for _, name := range s.ExtraNames {
+		v.check(len(name) <= maxHostName && hostName.MatchString(name) || net.ParseIP(name) != nil,
+			"extra-names: %q: must be a host name in ASCII or an IP address, without a scheme or a port", name)
+	}
+	v.check(len(s.ExtraNames) <= maxExtraNames, "extra-names: %d names: at most %d fit into a certificate",
+		len(s.ExtraNames), maxExtraNames)
 	v.word("tls-client-auth", s.TLSClientAuth, clientAuths())
 	for _, m := range s.SASLMechanisms {
 		v.mechanism("sasl-mechanisms", m)
