@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"log/slog"
+	"time"
 
+	"balsa/server/access"
 	"balsa/server/clusterca"
 	"balsa/server/config"
 	"balsa/server/internal/membership"
@@ -34,6 +36,16 @@ func Enroll(ctx context.Context, c *config.Config, token clusterca.Token, logger
 func (s *Server) createAdmin(ctx context.Context) {
 	defer close(s.stage.hasAdmin)
 	if s.security != nil && s.controller.WaitRegistered(ctx) == nil {
-		s.security.CreateAdmin(ctx, s.config.DataDir, s.Client(s.self()))
+		s.security.CreateAdmin(ctx, s.config.DataDir, s.Client(s.self()), func(password string) bool {
+			return s.hasPassword(ctx, Admin, password)
+		})
 	}
+}
+
+func (s *Server) hasPassword(ctx context.Context, user, password string) bool {
+	users, err := s.newLogin(access.NewAudit(slog.New(slog.DiscardHandler), time.Now))
+	if err == nil {
+		_, err = users.check(ctx, s.self(), user, password)
+	}
+	return err == nil
 }

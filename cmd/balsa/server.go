@@ -121,7 +121,7 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 	}
 	daemon.Prepare(logger)
 	defer runtime.KeepAlive(daemon.Ballast())
-	if err := enroll(ctx, &cfg, logger); err != nil {
+	if err := takeSecrets(ctx, &cfg, logger); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { daemon.TellSystemd(daemon.ServiceStops, logger) })()

@@ -23,36 +23,6 @@ import (
 	"balsa/server/config"
 )
 
-const (
-	joinVariable     = "BALSA_JOIN_TOKEN"
-	joinFileVariable = "BALSA_JOIN_TOKEN_FILE"
-)
-
-const joinHint = "if this node has run before, mount its volume or correct --data-dir; otherwise " +
-	"`balsa cluster invite` on a node of the cluster prints a token; start this node with it in " + joinVariable
-
-// enroll makes this node a member of a secure cluster, if there is a token for it.
-func enroll(ctx context.Context, cfg *config.Config, logger *slog.Logger) error {
-	text := os.Getenv(joinVariable)
-	if file := os.Getenv(joinFileVariable); file != "" && text == "" {
-		var err error
-		if text, err = connect.ReadPassword(file); err != nil {
-			return err
-		}
-	}
-	if !cfg.Secure || text == "" {
-		return nil
-	}
-	token, err := clusterca.ParseToken(text)
-	if err != nil {
-		return cli.Usagef(joinHint, "%s: %w", joinVariable, err)
-	}
-	if err := server.Enroll(ctx, cfg, token, logger); err != nil {
-		return cli.Failf(joinHint, "%w", err)
-	}
-	return nil
-}
-
 // newCluster tells the person who began a secure cluster how to use it. Later starts print nothing.
 type newCluster struct {
 	cfg    config.Config
@@ -72,7 +42,7 @@ func begun(cfg config.Config, out io.Writer, logger *slog.Logger) *newCluster {
 // invite says how the other nodes join. A log must not have the token, so it names the command.
 func (n *newCluster) invite() {
 	command := "balsa cluster invite --data-dir " + safetext.Word(n.cfg.DataDir)
-	if !n.cfg.HasPeers() {
+	if !n.cfg.HasPeers() || hasSecret(authorityVariable) {
 		return
 	}
 	if !greets(n.out, n.cfg) {
@@ -128,7 +98,7 @@ func (n *newCluster) introduce(brokers []string) {
 }
 
 // saveProfile moves the password of the first user from the data directory to a profile. That
-// replaces a profile for the same addresses, which may be for an earlier cluster.
+// replaces the profile of an earlier cluster with the same addresses.
 func (n *newCluster) saveProfile(brokers []string) (name string, err error) {
 	file := server.AdminPasswordFile(n.cfg.DataDir)
 	password, err := connect.ReadPassword(file)
@@ -145,6 +115,11 @@ func (n *newCluster) saveProfile(brokers []string) (name string, err error) {
 	}
 	if p.Path, p.Name, err = placeOfProfile(brokers); err != nil {
 		return "", err
+	}
+	if old, err := connect.ReadProfile(p.Path); err == nil && p.CA != "" && old.CA == p.CA { // of this cluster
+		old.Brokers = brokers
+		old.SetPassword(server.Admin, password)
+		p = old
 	}
 	if err := p.Write(); err != nil {
 		return "", err

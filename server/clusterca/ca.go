@@ -75,7 +75,7 @@ func serialNumber() (*big.Int, error) {
 	return serial.Add(serial, lowest), nil
 }
 
-// Parse reads a CA in the format of Marshal.
+// Parse reads a CA's certificate and its ECDSA key in PEM format, as Marshal writes them.
 func Parse(text []byte) (*Authority, error) {
 	a := &Authority{}
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
@@ -87,6 +87,8 @@ func Parse(text []byte) (*Authority, error) {
 			var key any
 			key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
 			a.key, _ = key.(*ecdsa.PrivateKey)
+		case "EC PRIVATE KEY": // as Helm and openssl write it
+			a.key, err = x509.ParseECPrivateKey(block.Bytes)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("authority: %w", err)

@@ -73,14 +73,19 @@ func OpenSecure(c *config.Config, logger *slog.Logger) (*SecureNode, error) {
 	return n, nil
 }
 
-// begin stores the first password before the CA, because the CA says that the cluster
-// has begun.
+// begin makes a CA, and a first password unless the operator has chosen one. It stores the CA last,
+// because the CA says that the cluster has begun.
 func (n *SecureNode) begin(dataDir string) (*clusterca.Authority, error) {
 	ca, err := clusterca.New(time.Now())
 	if err != nil {
 		return nil, err
 	}
-	if err := n.dir.Write(NewAdminPasswordFile(dataDir), []byte(rand.Text()+"\n")); err != nil {
+	file := NewAdminPasswordFile(dataDir)
+	chosen, err := n.dir.FS.Exists(file)
+	if err == nil && !chosen {
+		err = n.dir.Write(file, []byte(rand.Text()+"\n"))
+	}
+	if err != nil {
 		return nil, err
 	}
 	return ca, n.dir.Save(ca)
@@ -139,6 +144,9 @@ func hostsOf(c *config.Config, own func() []string) []string {
 		addresses = append(addresses, l.Address, l.Advertise)
 	}
 	hosts := []string{"localhost", "127.0.0.1", "::1"}
+	for _, name := range c.ExtraNames {
+		hosts = append(hosts, strings.ToLower(name))
+	}
 	for _, address := range addresses {
 		host, _, err := net.SplitHostPort(address)
 		if ip := net.ParseIP(host); err != nil || host == "" || ip != nil && ip.IsUnspecified() {

@@ -34,22 +34,26 @@ func NewAdminPasswordFile(dataDir string) string {
 }
 
 // CreateAdmin gives Admin the password in NewAdminPasswordFile, if there is one. It tries until it
-// succeeds or ctx ends.
-func (n *SecureNode) CreateAdmin(ctx context.Context, dataDir string, client kmsg.Requestor) {
+// succeeds or ctx ends. It does not set a password that holds already, because that would end Admin's
+// sessions.
+func (n *SecureNode) CreateAdmin(
+	ctx context.Context, dataDir string, client kmsg.Requestor, holds func(password string) bool,
+) {
 	file := NewAdminPasswordFile(dataDir)
 	for ctx.Err() == nil {
-		password, err := n.dir.FS.ReadFile(file)
+		text, err := n.dir.FS.ReadFile(file)
 		if errors.Is(err, fs.ErrNotExist) {
 			return
 		}
-		if err == nil {
-			err = SetPassword(ctx, client, Admin, strings.TrimSpace(string(password)))
+		if password := strings.TrimSpace(string(text)); err == nil && !holds(password) {
+			if err = SetPassword(ctx, client, Admin, password); err == nil {
+				n.logger.Info("gave the first user a password", "user", Admin)
+			}
 		}
 		if err == nil {
 			err = n.dir.FS.Rename(file, AdminPasswordFile(dataDir))
 		}
 		if err == nil {
-			n.logger.Info("gave the first user a password", "user", Admin)
 			return
 		}
 		n.logger.Warn("cannot give the first user a password yet", "user", Admin, "err", err)

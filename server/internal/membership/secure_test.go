@@ -47,6 +47,23 @@ func TestFirstNodeMakesTheCA(t *testing.T) {
 	}
 }
 
+// Setting the same password again would end the sessions of the first user at each start of a node.
+func TestChosenPasswordIsSetOnce(t *testing.T) {
+	c := secureConfig(t, 1)
+	if err := clusterca.In(c.DataDir).Write(NewAdminPasswordFile(c.DataDir), []byte("chosen\n")); err != nil {
+		t.Fatal(err)
+	}
+	n, err := OpenSecure(&c, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	asked := ""
+	n.CreateAdmin(t.Context(), c.DataDir, nil, func(password string) bool { asked = password; return true })
+	if _, err := os.Stat(AdminPasswordFile(c.DataDir)); err != nil || asked != "chosen" {
+		t.Errorf("the password is %q: %v", asked, err)
+	}
+}
+
 func TestOwnSettingsStay(t *testing.T) {
 	c := secureConfig(t, 1)
 	c.TLSCert, c.TLSKey, c.PeerTLS, c.SuperUsers = "cert", "key", config.PeerTLSOptional, []string{"User:root"}
@@ -168,8 +185,9 @@ func TestOtherNodesNeedAToken(t *testing.T) {
 func TestHostsOfTheCertificate(t *testing.T) {
 	c := config.Default()
 	c.Listen, c.Advertise, c.PeerListen = "0.0.0.0:9092", "Kafka.example:9092", "10.0.0.1:9192"
+	c.ExtraNames = []string{"*.Apps.example"}
 	hosts := hostsOf(&c, func() []string { return ownHosts(net.InterfaceAddrs, slog.New(slog.DiscardHandler)) })
-	for _, want := range []string{"localhost", "127.0.0.1", "::1", "kafka.example", "10.0.0.1"} {
+	for _, want := range []string{"localhost", "127.0.0.1", "::1", "kafka.example", "10.0.0.1", "*.apps.example"} {
 		if !slices.Contains(hosts, want) {
 			t.Errorf("%v lacks %s", hosts, want)
 		}

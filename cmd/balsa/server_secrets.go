@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"os"
+	"strings"
+	"time"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/server"
+	"balsa/server/clusterca"
+	"balsa/server/config"
+)
+
+// A secure node takes its secrets from these variables, because others can read its flags and its
+// settings. With the ending _FILE, a variable names a file that has the secret.
+const (
+	joinVariable      = "BALSA_JOIN_TOKEN"
+	authorityVariable = "BALSA_AUTHORITY"
+	passwordVariable  = "BALSA_ADMIN_PASSWORD"
+)
+
+const joinHint = "if this node has run before, mount its volume or correct --data-dir; otherwise " +
+	"`balsa cluster invite` on a node of the cluster prints a token; start this node with it in " + joinVariable
+
+// takeSecrets stores the secrets of the environment in the data directory. A token comes before a
+// given CA, because the running cluster has issued it.
+func takeSecrets(ctx context.Context, cfg *config.Config, logger *slog.Logger) error {
+	for _, s := range []struct {
+		variable string
+		take     func(ctx context.Context, cfg *config.Config, secret string, logger *slog.Logger) error
+	}{{joinVariable, enroll}, {authorityVariable, takeAuthority}, {passwordVariable, takeAdminPassword}} {
+		secret, err := readSecret(s.variable)
+		switch {
+		case err != nil || secret == "":
+		case cfg.Secure:
+			err = s.take(ctx, cfg, secret, logger)
+		case s.variable != joinVariable:
+			err = cli.Usagef("set secure, or remove the variable",
+				"%s is set, but without secure the node asks nobody for a password", s.variable)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readSecret returns "" if neither the variable nor its twin for a file is set.
+func readSecret(variable string) (string, error) {
+	secret, file := strings.TrimSpace(os.Getenv(variable)), os.Getenv(variable+"_FILE")
+	if secret != "" || file == "" {
+		return secret, nil
+	}
+	text, err := cli.ReadTextFile(file)
+	if err != nil {
+		return "", cli.Usagef("", "%s_FILE: %w", variable, err)
+	}
+	if secret = strings.TrimSpace(string(text)); secret == "" {
+		return "", cli.Usagef("", "%s_FILE: %s is empty", variable, file)
+	}
+	return secret, nil
+}
+
+func hasSecret(variable string) bool { return os.Getenv(variable)+os.Getenv(variable+"_FILE") != "" }
+
+// enroll gets the cluster's CA for a join token.
+func enroll(ctx context.Context, cfg *config.Config, text string, logger *slog.Logger) error {
+	token, err := clusterca.ParseToken(text)
+	if err != nil {
+		return cli.Usagef(joinHint, "%s: %w", joinVariable, err)
+	}
+	if err := server.Enroll(ctx, cfg, token, logger); err != nil {
+		return cli.Failf(joinHint, "%w", err)
+	}
+	return nil
+}
+
+// takeAuthority gives a node without a CA the one that the operator has made for the cluster. A
+// node never changes its CA, because the other nodes would refuse it then.
+func takeAuthority(ctx context.Context, cfg *config.Config, text string, logger *slog.Logger) error {
+	given, err := clusterca.Parse([]byte(text))
+	if err != nil {
+		return cli.Usagef("it needs the certificate of a CA and its ECDSA key, in PEM format; see docs/security.md",
+			"%s: %w", authorityVariable, err)
+	}
+	token, err := given.Token(time.Now(), time.Minute)
+	if err != nil {
+		return err
+	}
+	dir := clusterca.In(cfg.DataDir)
+	switch own, err := dir.Load(); {
+	case err != nil:
+		return startError(*cfg, err)
+	case own != nil && !token.Of(own):
+		logger.Warn("the node keeps the CA of its data directory, which differs from that in "+authorityVariable+
+			": a node without data cannot join with the variable", "authority", own.Name())
+		return nil
+	case own != nil:
+		return nil
+	}
+	if address := peerWithOtherCA(ctx, cfg, token); address != "" {
+		return cli.Failf("give it that cluster's CA, or a token from `balsa cluster invite` in "+joinVariable,
+			"the node at %s has another CA than %s", address, authorityVariable)
+	}
+	return startError(*cfg, dir.Save(given))
+}
+
+// peerWithOtherCA returns the address of a running peer whose CA is not that of the token, or "".
+func peerWithOtherCA(ctx context.Context, cfg *config.Config, token clusterca.Token) string {
+	addresses := cfg.JoinAddresses()
+	for _, p := range cfg.Peers {
+		addresses = append(addresses, p.Address)
+	}
+	for _, address := range addresses {
+		if errors.Is(showToken(ctx, address, token), clusterca.ErrOtherCluster) {
+			return address
+		}
+	}
+	return ""
+}
+
+func showToken(ctx context.Context, address string, token clusterca.Token) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	conn, err := (&tls.Dialer{Config: token.Config(time.Now)}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	_, err = token.Ask(conn) // the peer would log a connection that ends earlier as a refused node
+	return err
+}
+
+// takeAdminPassword makes the starting node give the first user this password.
+func takeAdminPassword(_ context.Context, cfg *config.Config, password string, _ *slog.Logger) error {
+	file := server.NewAdminPasswordFile(cfg.DataDir)
+	return startError(*cfg, clusterca.In(cfg.DataDir).Write(file, []byte(password+"\n")))
+}

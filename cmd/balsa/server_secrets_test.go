@@ -1,0 +1,68 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/server/clusterca"
+)
+
+func newAuthority(t *testing.T) string {
+	t.Helper()
+	ca, err := clusterca.New(time.Now())
+	succeed(t, err)
+	text, err := ca.Marshal()
+	succeed(t, err)
+	return string(text)
+}
+
+// Nodes with the same CA and password need no token, in whatever order they start.
+func TestGivenSecrets(t *testing.T) {
+	withProfiles(t)
+	t.Setenv(authorityVariable+"_FILE", writeFile(t, "authority.pem", newAuthority(t)))
+	t.Setenv(passwordVariable, "first\n")
+	n := (&backedUp{kafka: &kafka{T: t}}).newNodes()
+	n.archive = ""
+	as := func(password string) string {
+		return " --as admin --ca-file " + clusterca.In(n.dataDir(5)).CAFile() +
+			" --password-file " + writeFile(t, "password", password)
+	}
+	n.start(5, "--secure")
+	stop := n.start(4, "--secure")
+	n.eventually("topic list" + as("first"))
+	n.eventually("user create alice --save") // with the profile that the nodes have written
+
+	t.Setenv(authorityVariable, newAuthority(t))
+	n.refused(6, "--secure", "has another CA than BALSA_AUTHORITY")
+	if _, err := os.Stat(n.dataDir(6)); err == nil {
+		t.Error("the refused node has stored something")
+	}
+
+	// A node with data keeps its CA, and takes the new password.
+	t.Setenv(passwordVariable, "second")
+	stop()
+	n.start(4, "--secure")
+	n.eventually("topic list" + as("second"))
+	if _, _, code := n.balsa("", strings.Fields("topic list"+as("first"))...); code == cli.ExitOK {
+		t.Error("the old password holds")
+	}
+	n.eventually("user list")
+	n.must("", "topic", "list", "--as", "alice")
+}
+
+func TestBadSecrets(t *testing.T) {
+	for _, test := range []struct{ variable, value, flags, want string }{
+		{passwordVariable, "secret", "", "without secure the node asks nobody"},
+		{authorityVariable, newAuthority(t), "", "without secure the node asks nobody"},
+		{authorityVariable, "text", "--secure", "its ECDSA key"},
+		{passwordVariable + "_FILE", writeFile(t, "empty", "\n"), "--secure", "is empty"},
+	} {
+		t.Setenv(test.variable, test.value)
+		args := strings.Fields("server --listen 127.0.0.1:0 " + test.flags)
+		try(t, "", append(args, "--data-dir", t.TempDir())...).fails(test.want)
+		t.Setenv(test.variable, "")
+	}
+}
