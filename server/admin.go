@@ -67,6 +67,8 @@ func (s *Server) openAdmin() error {
 		Gate:    gate,
 		Root:    web,
 		Logger:  s.logger,
+
+		Withdrawn: s.withdrawal,
 	})
 	return nil
 }

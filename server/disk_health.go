@@ -50,11 +50,19 @@ func (s *Server) withdraw(withdrawn bool) {
 	}
 }
 
+// withdrawal returns why this node is out of service, or "".
+func (s *Server) withdrawal() string {
+	if !s.nodes.Withdrawn() {
+		return ""
+	}
+	return s.diskCondition().Problem(int32(s.node)) + ", so it serves no clients"
+}
+
 // unavailable returns the reason why this node serves no clients, apart from an isolation, or "".
 func (s *Server) unavailable() string {
-	switch {
-	case s.nodes.Withdrawn():
-		return s.diskCondition().Problem(int32(s.node)) + ", so it serves no clients"
+	switch withdrawal := s.withdrawal(); {
+	case withdrawal != "":
+		return withdrawal
 	case s.host.Refusal() != nil:
 		return s.members.RefusalAdvice(!s.needsLogin()) // the caller has not logged in
 	case s.stage.isReady():
@@ -65,6 +73,8 @@ func (s *Server) unavailable() string {
 		return "the node's data belongs to another cluster than that of its peers: see its log"
 	case s.members.AwaitsRefusedPeers():
 		return s.members.RefusedPeersAdvice(!s.needsLogin())
+	case s.Controller() == raft.NoNode && s.identity.SkippedRestore():
+		return kafkaerr.AwaitsMajority + ". " + membership.SkippedRestoreAdvice
 	case s.Controller() == raft.NoNode:
 		return kafkaerr.AwaitsMajority
 	}

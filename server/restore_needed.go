@@ -1,13 +1,16 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/lease"
+	"balsa/internal/archive/store"
 	"balsa/internal/platform"
 	"balsa/raft"
 	"balsa/server/config"
@@ -20,17 +23,21 @@ import (
 // normalised location of the backup, which is not read: it may be gone.
 //
 // A node that may have run in the new cluster has gone on from the backup. Its empty data directory
-// is marked as that of a node which joins. A node that is only late needs the restore.
+// is marked as that of a node which joins, and so is that of a node that was added later. A node that
+// is only late needs the restore. So does a marked one that has not joined, once it has a new archive.
 func RestoreNeededOn(ctx context.Context, p platform.Platform, c config.Config, from string) (string, error) {
 	if c.ArchiveLocation == "" {
 		return "", errors.New("--if-needed needs the setting archive: only that shows whether the new cluster has run")
 	}
-	if has, err := membership.HasData(p.FS, c.DataDir); err != nil {
+	has, err := membership.HasData(p.FS, c.DataDir)
+	if err != nil {
 		return "", err
-	} else if has {
+	}
+	skippedFor := membership.SkippedFor(p.FS, c.DataDir)
+	if has && skippedFor == "" {
 		return c.DataDir + " has the data of a node", nil
 	}
-	if len(c.Peers) < 2 { // a single node has nobody to join
+	if len(c.Peers) < 2 && !has { // a single node has nobody to join
 		return "", nil
 	}
 	archive, err := archiver.OpenStore(p, c.ArchiveLocation, &c.Archive)
@@ -40,12 +47,35 @@ func RestoreNeededOn(ctx context.Context, p platform.Platform, c config.Config, 
 	if archive.Location == from {
 		return "", ErrSameArchive
 	}
-	if ran, err := lease.MayHaveRun(ctx, backup.RetryingOpened(archive), c.NodeID); err != nil || !ran {
+	why, err := whyToJoin(ctx, backup.RetryingOpened(archive), c.NodeID)
+	switch {
+	case err != nil:
 		return "", err
+	case has && (why != "" || skippedFor == archive.Location):
+		why = cmp.Or(why, "the other nodes have all records")
+	case has: // it has waited in vain for the cluster of another archive
+		return "", whileLocked(p, c.DataDir, func() error { return membership.UndoSkip(p.FS, c.DataDir) })
+	case why == "":
+		return "", nil
+	default:
+		err = prepareJoin(p, &c, archive.Location)
 	}
-	whyNot := fmt.Sprintf("node %d has run with %s, or may have, so it will join its peers. "+
-		"If they have lost their data too, restore all with another, empty archive", c.NodeID, archive.Location)
-	return whyNot, prepareJoin(p, c.DataDir, raft.NodeID(c.NodeID))
+	return why + ", so it will join its peers. If they have lost their data too, restore all with another, " +
+		"empty archive", err
+}
+
+// whyToJoin returns why a node must get its data from its peers, or "" if it needs the restore.
+func whyToJoin(ctx context.Context, archive *store.Opened, node int32) (string, error) {
+	if ran, err := lease.MayHaveRun(ctx, archive, node); err != nil {
+		return "", err
+	} else if ran {
+		return fmt.Sprintf("node %d has run with %s, or may have", node, archive.Location), nil
+	}
+	origin, err := lease.ReadOrigin(ctx, archive)
+	if origin != nil && len(origin.Nodes) > 0 && !slices.Contains(origin.Nodes, node) {
+		return fmt.Sprintf("node %d was added after the restore of %s", node, archive.Location), nil
+	}
+	return "", err
 }
 
 // JoinIfSpareOn is the way out for a late node whose restore has failed, for example because the
@@ -59,11 +89,17 @@ func JoinIfSpareOn(ctx context.Context, p platform.Platform, c config.Config) (b
 	if spare, err := archiver.IsSpare(ctx, archive, c.Brokers()); err != nil || !spare || len(c.Peers) < 2 {
 		return false, err
 	}
-	err = prepareJoin(p, c.DataDir, raft.NodeID(c.NodeID))
+	err = prepareJoin(p, &c, archive.Location)
 	return err == nil, err
 }
 
-func prepareJoin(p platform.Platform, dir string, node raft.NodeID) error {
+func prepareJoin(p platform.Platform, c *config.Config, archive string) error {
+	return whileLocked(p, c.DataDir, func() error {
+		return membership.JoinInstead(p.FS, c.DataDir, raft.NodeID(c.NodeID), archive)
+	})
+}
+
+func whileLocked(p platform.Platform, dir string, change func() error) error {
 	if err := p.FS.MkdirAll(dir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
@@ -71,5 +107,5 @@ func prepareJoin(p platform.Platform, dir string, node raft.NodeID) error {
 	if err != nil {
 		return fmt.Errorf("lock data directory %s: %w", dir, err)
 	}
-	return errors.Join(membership.JoinInstead(p.FS, dir, node), lock.Close())
+	return errors.Join(change(), lock.Close())
 }

@@ -260,6 +260,19 @@ func TestRestoreOfNodesWithoutServers(t *testing.T) {
 	// A node has run although it has never reached its lease.
 	n.restore(4, "--if-needed --data-dir "+t.TempDir(), cli.ExitOK, "node 4 has run")
 
+	// A node that is added later does not restore.
+	added := fmt.Sprintf("--if-needed --peers 4@%s,7@127.0.0.1:1", n.peer(4))
+	n.restore(7, added, cli.ExitOK, "node 7 was added after the restore")
+
+	// A second attempt on new volumes has the archive of the first by mistake, and then a new one.
+	n.old = b
+	again := "--if-needed --data-dir " + t.TempDir()
+	for range 2 {
+		n.restore(4, again, cli.ExitOK, "node 4 has run", "another, empty archive")
+	}
+	n.restore(4, again+" --archive "+t.TempDir(), cli.ExitOK, "restored node 4")
+	n.restore(4, again+" --archive "+t.TempDir(), cli.ExitOK, "has the data of a node")
+
 	// An archive without an origin, as release 0.4 has made it, tells only that some node has run.
 	succeed(t, os.Remove(filepath.Join(n.archive, "leases/restore.json")))
 	succeed(t, lease.MarkStarted(t.Context(), open(n.archive)))

@@ -59,6 +59,24 @@ func TestReadiness(t *testing.T) {
 	}
 }
 
+func TestLivenessOfAWithdrawnNode(t *testing.T) {
+	reason := ""
+	c := withDefaults(Config{Withdrawn: func() string { return reason }})
+	for _, test := range []struct {
+		reason, path string
+		want         int
+	}{
+		{"", "/livez?require=service", http.StatusOK},
+		{"the disk hangs", "/livez", http.StatusOK},
+		{"the disk hangs", "/livez?require=service", http.StatusServiceUnavailable},
+	} {
+		reason = test.reason
+		if status, body := get(c, test.path, nil); status != test.want {
+			t.Errorf("%+v: %d %q", test, status, body)
+		}
+	}
+}
+
 func TestGate(t *testing.T) {
 	as := func(user, password string) func(*http.Request) {
 		return func(r *http.Request) { r.SetBasicAuth(user, password) }

@@ -27,11 +27,19 @@ const (
 func (s Status) String() string { return [...]string{"ok", "warning", "failed"}[s] }
 
 // liveness answers /livez. It fails only if a restart helps: that cures neither a full disk nor a
-// missing majority.
-func liveness(stuck func() string) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if stuck != nil && stuck() != "" {
-			text(w, http.StatusServiceUnavailable, stuck()+"\n")
+// missing majority. With ?require=service it also fails while the node is withdrawn. Such a node serves
+// nobody, so a restart does no harm.
+func liveness(stuck, withdrawn func() string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		problem := ""
+		if stuck != nil {
+			problem = stuck()
+		}
+		if problem == "" && withdrawn != nil && slices.Contains(r.URL.Query()["require"], "service") {
+			problem = withdrawn()
+		}
+		if problem != "" {
+			text(w, http.StatusServiceUnavailable, problem+"\n")
 			return
 		}
 		text(w, http.StatusOK, "ok\n")

@@ -20,7 +20,7 @@ type page struct {
 // pages returns the handler of all paths.
 func pages(c *Config) http.Handler {
 	all := []page{
-		{"/livez", "whether the process answers", 0, liveness(c.Stuck)},
+		{"/livez", "whether the process answers", 0, liveness(c.Stuck, c.Withdrawn)},
 		{"/readyz", "whether clients are served here; /readyz?verbose has the reasons", 0, readiness(c.Checks)},
 		{"/metrics", "for Prometheus", kmsg.ACLOperationDescribe, c.Metrics},
 		{"/debug/pprof/", "profiles of the process, for `go tool pprof`", kmsg.ACLOperationAlter, profiles()},

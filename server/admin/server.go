@@ -20,6 +20,9 @@ type Config struct {
 	Checks func() []Check
 	// Stuck returns why only a restart can help the node, or "". /livez fails then. It may be nil.
 	Stuck func() string
+	// Withdrawn returns why the node has taken itself out of service, or "". /livez?require=service fails
+	// then. It may be nil.
+	Withdrawn func() string
 	// Metrics answers /metrics.
 	Metrics http.Handler
 	Gate    Gate

@@ -31,6 +31,8 @@ type Origin struct {
 	// Spare is the number of nodes that may start empty, because each partition has a majority
 	// without them.
 	Spare int `json:"spare"`
+	// Nodes are the nodes of the restore. Release 0.5 leaves them out.
+	Nodes []int32 `json:"nodes,omitempty"`
 }
 
 // ReadOrigin returns the origin of an archive. It is nil if the object is missing or unusable.

@@ -149,7 +149,10 @@ func (n *NodeRestore) claimArchive(ctx context.Context) error {
 	archive := backup.RetryingOpened(n.place.Archive)
 	return backup.Retry(ctx, func() error { // for the writes
 		if n.SharesArchive() {
-			wanted := lease.Origin{Cluster: n.Image.ClusterID, Point: n.plan.Point, Spare: spareNodes(n.Image)}
+			wanted := lease.Origin{
+				Cluster: n.Image.ClusterID, Point: n.plan.Point,
+				Nodes: n.settings.Brokers(), Spare: spareNodes(n.Image),
+			}
 			origin, err := lease.TakeOrigin(ctx, archive, wanted, catalog.Root, backup.Root)
 			if err = cmp.Or(err, n.checkOrigin(origin)); err != nil {
 				return err

@@ -18,6 +18,9 @@ import (
 // It returns an error if the cluster knows the node, and the settings do not ask to join. The volume may only
 // be missing, and the admission of an empty directory would shut the real one out. Brokers that do not answer
 // are ignored: they refuse the directory later.
+//
+// A node that was added to the peers of a running cluster joins it. As a founder, it could begin a second
+// cluster with other added nodes.
 func CheckEmpty(c NodeConfig) (joins bool, err error) {
 	if c.Settings.Join != "" {
 		return true, nil
@@ -30,8 +33,10 @@ func CheckEmpty(c NodeConfig) (joins bool, err error) {
 	}
 	n := &Node{id: raft.NodeID(c.Settings.NodeID), settings: c.Settings}
 	answers, _ := askAbout(context.Background(), c.Dialer, n.placement(), n.otherPeers())
+	newcomer := false
 	for _, address := range slices.Sorted(maps.Keys(answers)) {
 		a := answers[address]
+		newcomer = newcomer || a.Newcomer
 		problem := fmt.Sprintf("data directory %s is empty, but node %d is or was a member of the cluster at %s",
 			c.Settings.DataDir, n.id, address)
 		switch {
@@ -47,7 +52,7 @@ func CheckEmpty(c NodeConfig) (joins bool, err error) {
 		c.Logger.Warn("the data directory is empty, and join-if-empty is set: the other nodes will rebuild it",
 			"dir", c.Settings.DataDir)
 	}
-	return joins, nil
+	return joins || newcomer, nil
 }
 
 // emptyRemedies names both ways out for a known node without data.

@@ -44,6 +44,9 @@ type identity struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	// FromBackup says that a restore has made the directory.
 	FromBackup bool `json:"from_backup,omitempty"`
+	// SkippedFor is the archive because of which the node joins in place of a restore. It is set until the
+	// node has joined. See JoinInstead.
+	SkippedFor string `json:"restore_skipped_for,omitempty"`
 	// Restored is a random token from a restore until the first start. See Node.FirstStart.
 	Restored string `json:"restored,omitempty"`
 }

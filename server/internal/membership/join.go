@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -55,6 +57,9 @@ type joinAnswer struct {
 	Led bool `json:"led,omitempty"`
 	// Starting says that the broker has no metadata yet. It has only noted the address of the caller.
 	Starting bool `json:"starting,omitempty"`
+	// Newcomer says that the cluster runs, and that the broker is none of its founders or members. It is
+	// only sent in answer to Ask.
+	Newcomer bool `json:"newcomer,omitempty"`
 	// NeedsRestore says that the broker has partitions that only its part of a restore can bring back.
 	NeedsRestore bool `json:"needs_restore,omitempty"`
 	answer05
@@ -94,8 +99,10 @@ type joins struct {
 	image   func() *cluster.Image
 	cluster func() string      // id of this broker's cluster; empty if unknown
 	leader  func() raft.NodeID // of the metadata group
+	members func() []raft.Member
 	// fromBackup says that a restore has made this node, and so its cluster.
 	fromBackup bool
+	advice     string // for the log, while no broker accepts; may be empty
 	logger     *slog.Logger
 	problems   throttle.LogLines[string]
 }
@@ -113,6 +120,7 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		var awaited bool
 		awaited, answer.NeedsRestore = j.awaitsRestore(image, r.Node)
 		answer.Led = j.leader() != raft.NoNode
+		answer.Newcomer = answer.Led && j.isNewcomer(r.Node)
 		// The image of a starting node may still be empty.
 		answer.Registered = answer.Registered || awaited || j.lastSaved().Peers[r.Node] != ""
 		return answer, nil
@@ -142,6 +150,13 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		return peer.Call(ctx, j.peers, leader, joinService, r)
 	}
 	return answer, nil
+}
+
+// isNewcomer reports whether the metadata group is known to lack a node. A founder is a member from the
+// beginning, however late it starts.
+func (j *joins) isNewcomer(node raft.NodeID) bool {
+	members := j.members()
+	return len(members) > 0 && !slices.ContainsFunc(members, func(m raft.Member) bool { return m.Node == node })
 }
 
 // repeats reports whether the last accepted request of a node came from the same address. A link to
@@ -201,7 +216,7 @@ func (j *joins) askSeeds(ctx context.Context) {
 		if err == nil {
 			return
 		}
-		problem := fmt.Sprintf("%s: %v", seed, err)
+		problem := strings.TrimSuffix(fmt.Sprintf("%s: %v. %s", seed, err, j.advice), ". ")
 		if _, due := j.problems.Due(problem, time.Now(), joinFresh); due {
 			j.logger.Warn("cannot join the cluster yet, will try again", "reason", problem)
 		}

@@ -37,6 +37,7 @@ func TestJoinIsRefused(t *testing.T) {
 	j := &joins{
 		node: 1, address: "one:1", host: host, image: func() *cluster.Image { return image }, leader: func() raft.NodeID { return 1 },
 		cluster: func() string { return image.ClusterID }, logger: slog.New(slog.DiscardHandler), addressBook: newAddressBook(),
+		members: func() []raft.Member { return []raft.Member{{Node: 1}, {Node: 3}, {Node: 5}} },
 	}
 	j.peers = peer.New(host, j.logger)
 	peer.Handle(j.peers, joinService, j.serve)
@@ -100,7 +101,7 @@ func TestJoinIsRefused(t *testing.T) {
 }
 
 // checkEmptyDirectories starts nodes without data beside a peer. That one knows node 3, has removed node 6, and
-// awaits the restore of node 8.
+// awaits the restore of node 8. Node 5 is a founder that has not started yet, and node 7 was added to the peers.
 func checkEmptyDirectories(t *testing.T, address string) {
 	for _, c := range []struct {
 		node        int32
@@ -113,6 +114,7 @@ func checkEmptyDirectories(t *testing.T, address string) {
 		{node: 3, want: "--data-dir and --node-id. If its data is lost, start it with --join " + address},
 		{node: 3, join: address, want: "true <nil>"},
 		{node: 3, joinIfEmpty: true, want: "true <nil>"},
+		{node: 7, want: "true <nil>"},
 		{node: 6, want: "is or was a member"},
 		{node: 8, joinIfEmpty: true, want: "Only `balsa restore`"},
 	} {

@@ -65,7 +65,11 @@ func New(c Config) *Members {
 		image:       n.image,
 		cluster:     n.ClusterID,
 		leader:      func() raft.NodeID { return c.Metadata.Leadership().Leader },
+		members:     c.Metadata.Members,
 		logger:      n.logger,
+	}
+	if n.SkippedRestore() {
+		m.joins.advice = SkippedRestoreAdvice
 	}
 	if c.Metadata.Joining() && !n.Joining() { // its metadata was damaged
 		m.joins.seeds = n.knownOthers() // the request makes the controller look at the replica

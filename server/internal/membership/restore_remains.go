@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"encoding/json"
 	"path/filepath"
 	"slices"
 
@@ -19,13 +20,14 @@ func HasData(fsys vfs.FS, dir string) (bool, error) {
 }
 
 // JoinInstead makes an empty data directory that of a node which joins its peers, as after a start
-// with --join. It deletes the remains of a restore that did not finish, and refuses other data. The
-// caller holds the directory's lock.
-func JoinInstead(fsys vfs.FS, dir string, node raft.NodeID) error {
+// with --join. archive is that of their cluster. It deletes the remains of a restore that did not finish,
+// and refuses other data. The caller holds the directory's lock.
+func JoinInstead(fsys vfs.FS, dir string, node raft.NodeID, archive string) error {
 	if err := BeginRestore(fsys, dir); err != nil {
 		return err
 	}
-	if err := writeIdentity(fsys, dir, identity{Version: identityVersion, NodeID: node, Joining: true}); err != nil {
+	id := identity{Version: identityVersion, NodeID: node, Joining: true, SkippedFor: archive}
+	if err := writeIdentity(fsys, dir, id); err != nil {
 		return err
 	}
 	if err := fsys.Remove(filepath.Join(dir, unfinishedFile)); err != nil {
@@ -33,3 +35,25 @@ func JoinInstead(fsys vfs.FS, dir string, node raft.NodeID) error {
 	}
 	return fsys.SyncDir(dir)
 }
+
+// SkippedRestoreAdvice is for a node that finds no cluster after JoinInstead.
+const SkippedRestoreAdvice = "The node has skipped its restore, because its archive is that of a cluster that has " +
+	"run. If all nodes have lost their data, restore them with another, empty archive"
+
+// SkippedRestore reports whether the node had still to join at its start, after JoinInstead.
+func (n *Node) SkippedRestore() bool { return n.identity.SkippedFor != "" }
+
+// SkippedFor returns the archive of JoinInstead if the data directory is still waiting for that cluster,
+// and has no partition. Otherwise it returns "".
+func SkippedFor(fsys vfs.FS, dir string) string {
+	var id identity
+	b, err := fsys.ReadFile(filepath.Join(dir, identityFile))
+	if err != nil || json.Unmarshal(b, &id) != nil || isUsed(fsys, filepath.Join(dir, partition.LogsDir)) {
+		return ""
+	}
+	return id.SkippedFor
+}
+
+// UndoSkip makes a directory for which SkippedFor has an archive count as the remains of a restore. The
+// caller holds the directory's lock.
+func UndoSkip(fsys vfs.FS, dir string) error { return writeJSON(fsys, dir, unfinishedFile, struct{}{}) }
