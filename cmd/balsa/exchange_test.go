@@ -131,7 +131,11 @@ func TestRoleOverrulesTheTopology(t *testing.T) {
 		"import", "rabbitmq", "-")
 	const listed = `"dead_letters": [` + "\n      \"rest\""
 	s.says("", "queue list -o json", listed)
+	s.says("", "queue describe q", "dead-letter queue: rest\n", "!holds the dead letters")
+	s.says("", "queue describe rest", "holds the dead letters of another", "!dead-letter queue:")
 	s.says("", "queue alter rest --role work", "changed role from auto to work")
+	s.says("", "queue describe q", "dead-letter queue: none found behind", "--role dead-letters")
+	s.says("", "queue describe rest", "!holds the dead letters")
 	s.says("", "queue list -o json", "!"+listed)
 	s.must("", "exchange", "bind", "amq.direct", "--queue", "rest")
 	s.says("", "queue alter rest --role dead-letters", "changed role")

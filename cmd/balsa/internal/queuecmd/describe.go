@@ -20,6 +20,9 @@ import (
 	"balsa/server/cluster"
 )
 
+// markDeadLetterQueue is the remedy if the brokers find no dead-letter queue behind an exchange.
+const markDeadLetterQueue = "`balsa queue alter NAME --role dead-letters` marks the one that keeps them"
+
 type describeCmd struct {
 	connect.Connection
 	cli.Format
@@ -112,6 +115,28 @@ func (d *queueDescription) print(w io.Writer) {
 	if d.AMQP != nil {
 		fmt.Fprintln(w)
 		printRouting(w, d.AMQP)
+		d.printDeadLetterRole(w)
+	}
+}
+
+// printDeadLetterRole shows whether this queue counts as a dead-letter queue, and names its own: of
+// several, the fullest. The brokers conclude that from the topology, so an operator may have to
+// correct it.
+func (d *queueDescription) printDeadLetterRole(w io.Writer) {
+	own := slices.IndexFunc(d.Stats, func(s queueStatsRow) bool { return s.Group == d.Name })
+	if own < 0 {
+		return
+	}
+	s := &d.Stats[own]
+	if s.HoldsDeadLetters {
+		fmt.Fprintln(w, "this queue holds the dead letters of another")
+	}
+	switch {
+	case d.AMQP.DeadLetters == "":
+	case s.DeadLetterTopic != "":
+		fmt.Fprintf(w, "dead-letter queue: %s\n", s.DeadLetterTopic)
+	default:
+		fmt.Fprintf(w, "dead-letter queue: none found behind %s; %s\n", d.AMQP.DeadLetters, markDeadLetterQueue)
 	}
 }
 

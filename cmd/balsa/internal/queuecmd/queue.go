@@ -114,7 +114,7 @@ func (q *queueClient) explain(ctx context.Context, err error) error {
 	}
 	if none, ok := errors.AsType[*queue.NoDeadLettersError](err); ok {
 		if exchange := q.deadLetterExchange(ctx, none.Queue); exchange != "" {
-			return cli.Failf("`balsa exchange describe` shows its queues; name the one that keeps them",
+			return cli.Failf("`balsa exchange describe` shows its queues, and "+markDeadLetterQueue,
 				"the dead letters of queue %s go to %s", q.label(none.Queue), exchange)
 		}
 	}
