@@ -218,6 +218,10 @@ func cutOperations() []cutOperation {
 			run: byCommand("group delete b"),
 		},
 		{
+			name: "command schedule alter", given: scheduled, atomic: true,
+			run: byCommand("schedule alter yearly --queue jobs --message other"),
+		},
+		{
 			name: "command schedule replace", given: scheduled, atomic: true,
 			run: byCommand("schedule create yearly other --queue jobs --cron @yearly --replace"),
 		},

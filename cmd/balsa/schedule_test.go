@@ -61,6 +61,49 @@ func TestScheduleCommands(t *testing.T) {
 	golden(t, "schedule", varying.ReplaceAllString(s.text.String(), "..."))
 }
 
+func TestScheduleAlterKeepsTheOtherOptions(t *testing.T) {
+	t.Parallel()
+	k := newBalsa(t)
+	k.must("", "queue", "create", "reports")
+	k.says("", "schedule create s build --queue reports --cron @daily --timezone Asia/Tokyo -k acme -H a=1 -H b=2 "+
+		"--priority low --skip-overlap --paused", "created")
+	want := queue.Schedule{
+		Name: "s", Queue: "reports", Cron: "@daily", Timezone: "Asia/Tokyo", Key: "acme", Value: "build",
+		Headers: map[string]string{"a": "1", "b": "2", "balsa.priority": "low"}, SkipOverlap: true, Paused: true,
+	}
+	check := func(line string) {
+		t.Helper()
+		if got, err := k.queues().Schedule(t.Context(), "reports", "s"); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("after %s: got %+v, %v; want %+v", line, got, err, want)
+		}
+	}
+	for _, c := range []struct {
+		flags  string
+		change func()
+	}{
+		{"--cron @weekly", func() { want.Cron = "@weekly" }},
+		{"--timezone Europe/Berlin", func() { want.Timezone = "Europe/Berlin" }},
+		{"--message test", func() { want.Value = "test" }},
+		{"--message=", func() { want.Value = "" }},
+		{"-H a=3 --remove-header b", func() { want.Headers = map[string]string{"a": "3", "balsa.priority": "low"} }},
+		{"--priority high", func() { want.Headers["balsa.priority"] = "high" }},
+		{"--priority=", func() { delete(want.Headers, "balsa.priority") }},
+		{"--no-skip-overlap", func() { want.SkipOverlap = false }},
+		{"--skip-overlap", func() { want.SkipOverlap = true }},
+	} {
+		k.says("", "schedule alter s "+c.flags, "changed schedule s of queue reports, next tick: paused")
+		c.change()
+		check(c.flags)
+	}
+	k.says("", "schedule alter s --cron @weekly", "kept schedule s")
+	for _, flags := range []string{"", "--cron x", "--cron=", "--timezone CEST", "--priority urgent", "-H a=1 -H a=2"} {
+		if _, stderr, code := k.balsa("", strings.Fields("schedule alter s "+flags)...); code != 2 {
+			t.Errorf("%q: exit code %d, %s", flags, code, stderr)
+		}
+		check(flags)
+	}
+}
+
 func TestInitialSchedules(t *testing.T) {
 	t.Parallel()
 	want := []queue.Schedule{{

@@ -48,7 +48,7 @@ type policySetCmd struct {
 func (c *policySetCmd) Help() string {
 	return `The arguments are those of rabbitmqctl set_policy. The policy applies at once to the queues and exchanges
 that were declared over AMQP or imported, and to later ones. A lower limit of length removes messages.
-message-ttl holds only for the messages that arrive afterwards, over AMQP or a dead-letter exchange.
+message-ttl holds only for the messages that arrive afterwards, from any sender.
 
 Keys: dead-letter-exchange, dead-letter-routing-key, message-ttl, expires, max-length, max-length-bytes,
 overflow, delivery-limit, consumer-timeout and alternate-exchange; for streams max-age,

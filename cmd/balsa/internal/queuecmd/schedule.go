@@ -25,6 +25,7 @@ type ScheduleCmd struct {
 	Create   ScheduleCreateCmd   `cmd:"" help:"Send a message to a queue at the times of a cron line."`
 	List     scheduleListCmd     `cmd:"" help:"List schedules with their next ticks."`
 	Describe scheduleDescribeCmd `cmd:"" help:"Show a schedule with its message and its ticks."`
+	Alter    scheduleAlterCmd    `cmd:"" help:"Change options of a schedule, and keep the others."`
 	Pause    schedulePauseCmd    `cmd:"" help:"Skip the ticks of a schedule until it is resumed."`
 	Resume   scheduleResumeCmd   `cmd:"" help:"End a pause; its ticks are not sent."`
 	Now      scheduleRunCmd      `cmd:"" name:"run" help:"Send the message of a schedule now, besides its ticks."`

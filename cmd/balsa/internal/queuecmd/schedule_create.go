@@ -63,32 +63,49 @@ Examples:
 func (c *ScheduleCreateCmd) Schedule() (queue.Schedule, error) {
 	s := queue.Schedule{
 		Name: c.Name, Queue: c.Queue, Cron: c.Cron, Timezone: c.Timezone, Key: c.Key, Value: cmp.Or(c.Message, c.MessageOption),
-		Headers: map[string]string{}, Paused: c.Paused, SkipOverlap: c.SkipOverlap,
+		Paused: c.Paused, SkipOverlap: c.SkipOverlap,
 	}
 	if c.Message != "" && c.MessageOption != "" {
 		return s, cli.Usagef("leave out --message", "the message is given twice")
 	}
-	pairs := c.Header
-	if c.Priority != "" {
-		if _, err := priority.Parse(c.Priority); err != nil {
-			return s, usageWithRemedy(err)
-		}
-		pairs = append(pairs, priority.Header+"="+c.Priority)
-	}
-	headers, err := recordcmd.ParseHeaders(pairs)
-	if err != nil {
+	var err error
+	if s.Headers, err = scheduleHeaders(c.Header, c.Priority); err != nil {
 		return s, err
-	}
-	for _, h := range headers {
-		if _, twice := s.Headers[h.Key]; twice {
-			return s, cli.Usagef("leave out one of them", "header %s is given twice", h.Key)
-		}
-		s.Headers[h.Key] = string(h.Value)
 	}
 	if err := s.Validate(); err != nil {
 		return s, usageWithRemedy(err)
 	}
 	return s, nil
+}
+
+// scheduleHeaders returns the headers of --header and --priority.
+func scheduleHeaders(pairs []string, level string) (map[string]string, error) {
+	if level != "" {
+		if _, err := priority.Parse(level); err != nil {
+			return nil, usageWithRemedy(err)
+		}
+		pairs = append(pairs, priority.Header+"="+level)
+	}
+	parsed, err := recordcmd.ParseHeaders(pairs)
+	if err != nil {
+		return nil, err
+	}
+	headers := map[string]string{}
+	for _, h := range parsed {
+		if _, twice := headers[h.Key]; twice {
+			return nil, cli.Usagef("leave out one of them", "header %s is given twice", h.Key)
+		}
+		headers[h.Key] = string(h.Value)
+	}
+	return headers, nil
+}
+
+// explainRefusedSchedule replaces the general hint for an invalid config, which is about topics.
+func explainRefusedSchedule(err error) error {
+	if errors.Is(err, kerr.InvalidConfig) {
+		return cli.Failf("`balsa schedule list -o json` shows the schedules as they are", "%w", err)
+	}
+	return err
 }
 
 // usageWithRemedy returns a usage error whose hint is the part of err that begins with "want".
@@ -136,11 +153,8 @@ func (c *ScheduleCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	default:
 		return cli.Failf("--replace changes it, and --if-not-exists keeps it", "%w", err)
 	}
-	if errors.Is(err, kerr.InvalidConfig) { // the general hint is about topics
-		return cli.Failf("`balsa schedule list -o json` shows the schedules as they are", "%w", err)
-	}
 	if err != nil {
-		return q.explain(ctx, err)
+		return q.explain(ctx, explainRefusedSchedule(err))
 	}
 	c.warnDropped(std, &replaced, &s)
 	warnSurprises(ctx, std, q, &s)
@@ -206,7 +220,8 @@ func (c *ScheduleCreateCmd) warnDropped(std *cli.Streams, before, after *queue.S
 		dropped = append(dropped, "--paused")
 	}
 	if len(dropped) > 0 {
-		cli.Warnf(std, "--replace sets the whole schedule, so it no longer has %s", strings.Join(dropped, ", "))
+		cli.Warnf(std, "--replace sets the whole schedule, so it no longer has %s; "+
+			"`balsa schedule alter` changes single options", strings.Join(dropped, ", "))
 	}
 }
 
