@@ -66,7 +66,8 @@ func cutDirection(text string, usual Direction) (string, Direction) {
 
 var epochNumber = regexp.MustCompile(`^@?(\d+)(?:\.(\d{1,9}))?$`)
 
-// sinceEpoch reads a Unix time. Numbers below a billion are refused, because they may be offsets.
+// sinceEpoch reads a Unix time. Its size tells the unit: 10 digits are seconds, and longer numbers
+// ms, µs or ns. Numbers below a billion are refused, because they may be offsets.
 func sinceEpoch(text string) (time.Time, bool) {
 	found := epochNumber.FindStringSubmatch(text)
 	if found == nil {

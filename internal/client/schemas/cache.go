@@ -25,7 +25,8 @@ const (
 	moment = 200 * time.Millisecond
 
 	// The keys or the values of a topic may cause missBurst failed loads, and then one in each
-	// missInterval. All topics together may cause missShares times as many.
+	// missInterval. All topics together may cause missShares times as many. Otherwise binary
+	// records that only look as if they had a schema id would flood the registry.
 	missBurst    = 20
 	missInterval = time.Second
 	missShares   = 10
