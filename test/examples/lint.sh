@@ -8,6 +8,8 @@ sources=(examples/python/*.py examples/clients/python/*.py)
 "$tools/ruff" check --no-cache --line-length 120 --extend-select ANN,B,E,I,UP --config 'src=["examples/python"]' \
 	"${sources[@]}"
 "$tools/ruff" format --no-cache --line-length 120 --check "${sources[@]}"
+"$tools/ruff" check --no-cache --line-length 120 --extend-select B,E,I,UP test/engines
+"$tools/ruff" format --no-cache --line-length 120 --check test/engines
 "$tools/mypy" --strict --cache-dir .bin/examples/mypy "${sources[@]}"
 
 mvn -q -B -f examples/clients/java/pom.xml compile # fails on a warning
