@@ -43,11 +43,12 @@ CONSOLEFLAGS ?=
 PROGRAMFLAGS ?=
 ARCHIVEFLAGS ?=
 COMPATFLAGS ?=
+KUBEFLAGS ?=
 FAULT    ?= *
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
 .DEFAULT_GOAL := build
-.PHONY: build install uninstall packages packages-test chart compat run test e2e long race lint modules golangci vuln
+.PHONY: build install uninstall packages packages-test chart kubernetes compat run test e2e long race lint modules golangci vuln
 .PHONY: fmt bench compose cluster demo fuzz clients sqs amqp rabbitmq console kgo suites eos queue hurt archive archive-speed
 .PHONY: programs schemas examples crash large sim planted race-all ci clean help
 
@@ -67,6 +68,9 @@ packages: build ## build archives, .deb, .rpm, container images and the Helm cha
 chart: build $(filter $(CURDIR)/.bin/%,$(HELM)) ## render the Helm chart and check it (needs micromamba, or HELM=helm)
 	$(HELM) lint --strict deploy/helm/balsa
 	HELM=$(HELM) $(SUITE) -timeout $(TIMEOUT) -tags chart ./test/deploy
+
+kubernetes: $(filter $(CURDIR)/.bin/%,$(HELM)) ## install the chart and image of dist/ in the Kubernetes of CONTEXT=name (see test/engines/README.md)
+	CONTEXT='$(CONTEXT)' LOAD='$(LOAD)' HELM=$(HELM) $(SUITE) -tags kubernetes -parallel 3 -v ./test/kubernetes $(KUBEFLAGS)
 
 $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm:
 	micromamba create -qy -p $(CURDIR)/.bin/helm-$(HELM_VERSION) -c conda-forge kubernetes-helm=$(HELM_VERSION)

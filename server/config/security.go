@@ -20,7 +20,7 @@ type Security struct {
 	ProtocolMap         string `yaml:"listener-security-protocol-map" koanf:"listener-security-protocol-map" kafka:"listener.security.protocol.map"`
 
 	// ExtraNames are names under which clients reach the node through a load balancer or a proxy.
-	ExtraNames []string `yaml:"extra-names" koanf:"extra-names" help:"More host names and IP addresses of this node, such as a load balancer's or *.example.com. The console answers to them, and with secure the certificate has them."`
+	ExtraNames []string `yaml:"extra-names" koanf:"extra-names" help:"More host names and IP addresses of this node, such as a load balancer's; * stands for a name's first part. The console answers to them, and with secure the certificate has them."`
 
 	TLSCert       string `yaml:"tls-cert" koanf:"tls-cert" kafka:"ssl.keystore.location"`             // file with the certificate chain in PEM
 	TLSKey        string `yaml:"tls-key" koanf:"tls-key"`                                             // file with its private key in PEM

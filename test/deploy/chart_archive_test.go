@@ -3,7 +3,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,15 +54,6 @@ func TestChartVolumesAndRestore(t *testing.T) {
 	if !reflect.DeepEqual(server.Env, restore.Env) || !slices.Equal(server.VolumeMounts, restore.VolumeMounts) ||
 		!strings.HasSuffix(fmt.Sprint(restore.Args), "--from=/old --at=2026-01-31T08:00:00Z --partial]") {
 		t.Errorf("the restore is %+v", restore)
-	}
-}
-
-func TestChartRestoreNeedsANewArchive(t *testing.T) {
-	for _, values := range []string{"restore.from=/old", "restore.from=/old,settings.archive=/old/"} {
-		helm := exec.CommandContext(t.Context(), cmp.Or(os.Getenv("HELM"), "helm"), "template", "../../deploy/helm/balsa", "--set", values)
-		if out, err := helm.CombinedOutput(); err == nil || !strings.Contains(string(out), "settings.archive") {
-			t.Errorf("%s: got %v and %s", values, err, out)
-		}
 	}
 }
 

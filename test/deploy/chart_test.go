@@ -130,8 +130,10 @@ func TestChartRestartsOneSet(t *testing.T) {
 	}
 }
 
+// A release with a token has nodes that have made their own CA, so it gets no other Secret.
 func TestChartTokenRestartsNothing(t *testing.T) {
-	before, after := render(t, "{settings: {secure: true}}"), render(t, "{settings: {secure: true}, joinToken: abc}")
+	before := render(t, "{settings: {secure: true}, joinToken: old}")
+	after := render(t, "{settings: {secure: true}, joinToken: abc}")
 	if !reflect.DeepEqual(before["StatefulSet"], after["StatefulSet"]) {
 		t.Errorf("a token changes the pods to %+v", after["StatefulSet"])
 	}

@@ -1,53 +1,19 @@
-# Nodes that begin the cluster. Do not change it afterwards.
+# docs/kubernetes.md of balsa's manual explains these values with examples.
+
+# The number of nodes. Raise it to grow the cluster.
 nodes: 3
-# Nodes that joined later. Each gets its partitions by `balsa cluster add ID`; drain and remove a node before you
-# lower this. See docs/cluster.md.
-joined: 0
-# With joined nodes an upgrade has two steps, so that only one node is down at a time. This names the nodes that it
-# restarts: nodes or joined. helm prints the command of the other step.
-restart: nodes
-# Whether a node that starts is ready only when it has caught up. Set it to false for an image whose `balsa ready`
-# lacks the flag --caught-up.
-awaitReplicas: true
+# The ids of nodes that you have drained and removed. The chart refuses to lower `nodes` without them.
+removed: []
 
 image:
   repository: balsa
-  tag: "" # appVersion of the chart
+  tag: "" # default: the chart's appVersion
   pullPolicy: IfNotPresent
+imagePullSecrets: [] # such as [{name: registry}]
 
 storage:
   size: 10Gi
-  className: "" # the cluster's default
-
-# Settings of the server, see docs/configuration.md. For example log-retention-ms: 3d
-# With sqs-listen: ":9324", amqp-listen: ":5672" or amqp-management-listen: ":15672" the services have that port too.
-settings: {}
-
-# With settings.secure=true a node needs a token to join: `balsa cluster invite` on the first one prints it. It ends after
-# an hour, and nodes that have joined need none.
-joinToken: ""
-
-# More environment variables of the server.
-env: []
-
-# The account of the pods, to which a cloud binds the role for the archive. Without one they use the namespace's default.
-serviceAccount:
-  create: false
-  name: "" # with create: the name of the release
-  annotations: {} # such as eks.amazonaws.com/role-arn
-
-# More volumes, such as a Secret with the archive's key, a CA bundle or a share. The server and the restore mount them.
-volumes: []
-volumeMounts: []
-# They run before the restore and the server. The volume of the data directory is called data.
-initContainers: []
-
-# Fills empty volumes from a backup before the servers start. It needs a new, empty place as settings.archive. A pod
-# that has data, or that has already run, skips it. See docs/install.md.
-restore:
-  from: "" # the archive of the old cluster
-  at: "" # a fixed time; default: the end of the backup, as the first pod finds it
-  args: [] # more flags of `balsa restore`, such as --from-key-file=/keys/old.key
+  className: "" # default: the cluster's default class
 
 resources:
   requests:
@@ -55,3 +21,81 @@ resources:
     memory: 512Mi
   limits:
     memory: 2Gi
+
+# The server's settings, see docs/configuration.md. For example:
+#   secure: true          TLS, logins and ACLs
+#   sqs-listen: ":9324"   the services get this port too, as with amqp-listen and amqp-management-listen
+#   log-retention-ms: 3d
+settings: {}
+
+# With settings.secure, the chart makes these Secrets, unless you name your own.
+secrets:
+  admin: "" # with the key password; default: RELEASE-admin
+  authority: "" # with the key authority.pem, a CA and its private key; default: RELEASE-authority
+
+# Access for clients outside of Kubernetes. Each node gets a service, and RELEASE-bootstrap leads to all.
+external:
+  type: "" # NodePort or LoadBalancer
+  # The name that clients are told. {id} stands for a node's id, or for the word bootstrap.
+  # Default with NodePort: the address of the pod's machine.
+  host: ""
+  firstNodePort: 31090 # of node 0; it must end in 0. The port before it leads to all nodes.
+  annotations: {} # of the services; {id} works here too
+  sourceRanges: [] # who may connect to the load balancers
+
+# An Ingress for the parts that speak HTTP. It exists if you name a host.
+ingress:
+  console: "" # a host name
+  sqs: "" # a host name; needs settings.sqs-listen
+  className: ""
+  annotations: {}
+  tlsSecret: "" # with the certificate of these names
+
+# More names under which clients reach the nodes. The console answers to them, and the certificates have them.
+extraNames: []
+clusterDomain: cluster.local
+
+# Spreads the pods evenly over zones. From Kubernetes 1.35 on, it also spreads each partition's replicas.
+zones: false
+nodeSelector: {}
+tolerations: []
+affinity: {}
+topologySpreadConstraints: [] # default: over machines where possible, and over zones with `zones`
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+# The ids of the pods' user. On OpenShift, set all three to null.
+podSecurityContext:
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+
+# The account of the pods, to which a cloud binds the role for the archive. Default: that of the namespace.
+serviceAccount:
+  create: false
+  name: "" # default with create: the name of the release
+  annotations: {} # such as eks.amazonaws.com/role-arn
+
+# More variables and volumes for the server and the restore, such as the archive's credentials and its key.
+env: []
+volumes: []
+volumeMounts: []
+# They run before the restore and the server. The volume of the data directory is called data.
+initContainers: []
+
+# Fills empty volumes from a backup. It needs a new, empty place as settings.archive.
+restore:
+  from: "" # the archive of the old cluster
+  at: "" # a fixed time; default: the end of the backup
+  args: [] # more flags of `balsa restore`, such as --from-key-file=/keys/old.key
+
+# A new release needs none of the values below.
+
+# A token from `balsa cluster invite`, for a secure cluster whose CA is in no Secret.
+joinToken: ""
+# More nodes, in a second StatefulSet. If you have such nodes, grow by raising this, and leave `nodes` as it is.
+joined: 0
+# With joined nodes, an upgrade restarts one set: nodes or joined. Helm prints the command for the other.
+restart: nodes
+# Set it to false for an image whose `balsa ready` lacks the flag --caught-up.
+awaitReplicas: true

@@ -1,3 +1,5 @@
+{{- /* Names, labels and addresses. Any value may be missing, because --reuse-values omits new defaults. */ -}}
+
 {{- define "balsa.selector" -}}
 app.kubernetes.io/name: balsa
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -10,16 +12,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- end }}
 
-{{- define "balsa.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion | replace "+" "-" }}
-{{- end }}
-
 {{- /* What follows the name of a pod in its address. */ -}}
 {{- define "balsa.domain" -}}
 {{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
 
-{{- /* The peer addresses of the nodes that begin the cluster, with their ids if "ids" is set. */ -}}
+{{- /* The peer addresses of the first set's nodes, with their ids if "ids" is set. */ -}}
 {{- define "balsa.peers" -}}
 {{- $domain := include "balsa.domain" .root -}}
 {{- range $id := until (int .root.Values.nodes) -}}
@@ -34,34 +32,15 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- if .Values.joined }}{{ $set }}{{ else }}nodes{{ end -}}
 {{- end }}
 
-{{- /* The port for clients of SQS; empty if they are not served. */ -}}
-{{- define "balsa.sqsPort" -}}
-{{- get (.Values.settings | default dict) "sqs-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
-{{- end }}
-
-{{- /* The port of RabbitMQ's management API; empty if it is not served. */ -}}
-{{- define "balsa.managementPort" -}}
-{{- get (.Values.settings | default dict) "amqp-management-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
-{{- end }}
-
-{{- /* The port for clients of RabbitMQ; empty if they are not served. */ -}}
-{{- define "balsa.amqpPort" -}}
-{{- get (.Values.settings | default dict) "amqp-listen" | toString | regexFind ":[0-9]+$" | trimPrefix ":" -}}
-{{- end }}
-
-{{- /* The ports of both services for clients and administrators. */ -}}
-{{- define "balsa.ports" -}}
-- {name: kafka, port: 9092, targetPort: kafka}
-- {name: admin, port: 9292, targetPort: admin}
-{{- with include "balsa.sqsPort" . }}
-- {name: sqs, port: {{ . }}, targetPort: sqs}
-{{- end }}
-{{- with include "balsa.amqpPort" . }}
-- {name: amqp, port: {{ . }}, targetPort: amqp}
-{{- end }}
-{{- with include "balsa.managementPort" . }}
-- {name: management, port: {{ . }}, targetPort: management}
-{{- end }}
+{{- /* The ports of SQS, AMQP and RabbitMQ's management API, as a map of those that are served. */ -}}
+{{- define "balsa.optionalPorts" -}}
+{{- $ports := dict -}}
+{{- range $name, $setting := dict "sqs" "sqs-listen" "amqp" "amqp-listen" "management" "amqp-management-listen" -}}
+{{- with get ($.Values.settings | default dict) $setting | toString | regexFind ":[0-9]+$" -}}
+{{- $_ := set $ports $name (trimPrefix ":" .) -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $ports -}}
 {{- end }}
 
 {{- /* The service account of the nodes; empty for the default of the namespace. */ -}}
@@ -70,34 +49,31 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- $account.name | default (ternary .Release.Name "" (eq (toString $account.create) "true")) -}}
 {{- end }}
 
-{{- /* The fields that the containers of the server and of the restore share. */ -}}
-{{- define "balsa.container" -}}
-image: {{ include "balsa.image" . }}
-imagePullPolicy: {{ .Values.image.pullPolicy }}
-env:
-- name: POD
-  valueFrom: {fieldRef: {fieldPath: metadata.name}}
-- name: BALSA_NODE_ID
-  valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-- name: BALSA_JOIN_TOKEN
-  valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-join, key: token, optional: true}}
-{{- /* A pod cannot start without its volume, so an empty data directory is a lost one. That does not hold for a
-directory that the values have chosen. */}}
-{{- if not (regexMatch "\"(data-dir|join-if-empty)\":|\"BALSA_(DATA_DIR|JOIN_IF_EMPTY)\"" (toJson (list .Values.settings .Values.env))) }}
-- {name: BALSA_JOIN_IF_EMPTY, value: "true"}
+{{- /* The host that outside clients are told for a node's id, or for "bootstrap". It may be empty. */ -}}
+{{- define "balsa.externalHost" -}}
+{{- (.root.Values.external).host | default "" | replace "{id}" (toString .id) -}}
 {{- end }}
-{{- with .Values.env }}
-{{- toYaml . | nindent 0 }}
+
+{{- /* The node port of a node's id, or of "bootstrap". A pod cannot add, so the id is the last digit. */ -}}
+{{- define "balsa.nodePort" -}}
+{{- $first := int (.root.Values.external.firstNodePort | default 31090) -}}
+{{- if eq (toString .id) "bootstrap" }}{{ sub $first 1 }}{{ else }}{{ div $first 10 }}{{ .id }}{{ end -}}
 {{- end }}
-resources: {{- toYaml .Values.resources | nindent 2 }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
-volumeMounts:
-- {name: data, mountPath: /var/lib/balsa}
-- {name: config, mountPath: /etc/balsa}
-{{- with .Values.volumeMounts }}
-{{- toYaml . | nindent 0 }}
-{{- end }}
+
+{{- /* The names of a pod other than those that it advertises, separated by commas. */ -}}
+{{- define "balsa.extraNames" -}}
+{{- $names := list -}}
+{{- $space := .Release.Namespace -}}
+{{- $domain := .Values.clusterDomain | default "cluster.local" -}}
+{{- range list .Release.Name (printf "%s-nodes" .Release.Name) (printf "$(POD).%s-nodes" .Release.Name) -}}
+{{- $names = concat $names (list . (printf "%s.%s" . $space) (printf "%s.%s.svc" . $space) (printf "%s.%s.svc.%s" . $space $domain)) -}}
+{{- end -}}
+{{- if (.Values.external).type -}}
+{{- $names = append $names (include "balsa.externalHost" (dict "root" . "id" "bootstrap")) -}}
+{{- end -}}
+{{- $names = concat $names (list (.Values.ingress).console (.Values.ingress).sqs) -}}
+{{- range list .Values.extraNames (get (.Values.settings | default dict) "extra-names") -}}
+{{- $names = concat $names (kindIs "slice" . | ternary . (list .)) -}}
+{{- end -}}
+{{- $names | compact | uniq | join "," -}}
 {{- end }}

@@ -1,19 +1,12 @@
-{{- /* Two sets, because nodes that join a cluster start with other flags than those that begin it. "host" is where they
-listen for one another. The name of a new pod may not be in DNS yet, so it is empty except for nodes that join: the
-others learn their address from it. */ -}}
-{{- $begin := dict "role" "nodes" "name" .Release.Name "first" 0 "nodes" .Values.nodes "host" "" "peers" (printf "--peers=%s" (include "balsa.peers" (dict "root" . "ids" true))) }}
-{{- $join := dict "role" "joined" "name" (printf "%s-joined" .Release.Name) "first" .Values.nodes "nodes" .Values.joined "host" (printf "$(POD).%s" (include "balsa.domain" .)) "peers" (printf "--join=%s" (include "balsa.peers" (dict "root" .))) }}
-{{- $settings := .Values.settings | default dict }}
+{{- include "balsa.checkValues" . }}
+{{- include "balsa.checkChange" . }}
+{{- $peers := printf "--peers=%s" (include "balsa.peers" (dict "root" . "ids" true)) }}
+{{- $first := dict "role" "nodes" "name" .Release.Name "first" 0 "nodes" .Values.nodes "args" (list $peers) }}
+{{- /* A joined node learns its own address from --peers, because its name may not be in DNS when it starts. */ -}}
+{{- $join := list (printf "%s,$(BALSA_NODE_ID)@$(POD).%s:9192" $peers (include "balsa.domain" .)) (printf "--join=%s" (include "balsa.peers" (dict "root" .))) }}
+{{- $second := dict "role" "joined" "name" (printf "%s-joined" .Release.Name) "first" .Values.nodes "nodes" .Values.joined "args" $join }}
 {{- $restore := .Values.restore | default dict }}
-{{- if $restore.from }}
-{{- if eq (toString $settings.archive | trimSuffix "/") (trimSuffix "/" $restore.from) | and (not $restore.args) }}
-{{- fail "restore.from: is the same as settings.archive: give the restored cluster a new, empty archive" }}
-{{- end }}
-{{- if not (or $settings.archive (contains "BALSA_ARCHIVE\"" (toJson .Values.env))) }}
-{{- fail "restore.from: needs settings.archive, a new and empty place" }}
-{{- end }}
-{{- end }}
-{{- range $set := list $begin $join }}
+{{- range $set := list $first $second }}
 {{- if $set.nodes }}
 ---
 apiVersion: apps/v1
@@ -46,31 +39,23 @@ spec:
       labels:
         {{- include "balsa.labels" $ | nindent 8 }}
         balsa/set: {{ $set.name }}
+        {{- range $name, $value := $.Values.podLabels }}
+        {{ $name }}: {{ quote $value }}
+        {{- end }}
       annotations:
         # Another configuration restarts the nodes, one by one.
         checksum/config: {{ $.Values.settings | toJson | sha256sum }}
+        {{- range $name, $value := $.Values.podAnnotations }}
+        {{ $name }}: {{ quote $value }}
+        {{- end }}
     spec:
       # A node hands its partitions over before it ends.
       terminationGracePeriodSeconds: 90
-      {{- with include "balsa.serviceAccount" $ }}
-      serviceAccountName: {{ quote . }}
+      {{- include "balsa.pod" $ | nindent 6 }}
+      {{- with $.Values.affinity }}
+      affinity: {{ toJson . }}
       {{- end }}
-      # balsa does not use the API. IRSA and EKS Pod Identity mount tokens of their own.
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints:
-      - maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector:
-          matchLabels: {{- include "balsa.selector" $ | nindent 12 }}
+      topologySpreadConstraints: {{- include "balsa.spread" $ | trim | nindent 6 }}
       {{- $restores := and $restore.from (eq $set.role "nodes") }}
       {{- if or $.Values.initContainers $restores }}
       initContainers:
@@ -83,7 +68,7 @@ spec:
         - restore
         - --if-needed
         - --config=/etc/balsa/balsa.conf
-        - {{ $set.peers }}
+        - {{ $peers }}
         - {{ printf "--from=%s" $restore.from | quote }}
         {{- with $restore.at }}
         - {{ printf "--at=%v" . | quote }}
@@ -91,7 +76,7 @@ spec:
         {{- range $restore.args }}
         - {{ quote . }}
         {{- end }}
-        {{- include "balsa.container" $ | nindent 8 }}
+        {{- include "balsa.nodeContainer" $ | nindent 8 }}
       {{- end }}
       {{- end }}
       containers:
@@ -99,42 +84,22 @@ spec:
         args:
         - server
         - --config=/etc/balsa/balsa.conf
-        - --listen=:9092
-        - --advertise=$(POD).{{ include "balsa.domain" $ }}:9092
-        - --peer-listen={{ $set.host }}:9192
+        {{- include "balsa.listeners" $ | nindent 8 }}
+        - --peer-listen=:9192
         - --admin-listen=:9292
-        - {{ $set.peers }}
-        {{- include "balsa.container" $ | nindent 8 }}
+        {{- toYaml $set.args | nindent 8 }}
+        {{- include "balsa.nodeContainer" $ | nindent 8 }}
         ports:
         - {name: kafka, containerPort: 9092}
         - {name: peers, containerPort: 9192}
         - {name: admin, containerPort: 9292}
-        {{- with include "balsa.sqsPort" $ }}
-        - {name: sqs, containerPort: {{ . }}}
+        {{- if ($.Values.external).type }}
+        - {name: outside, containerPort: 9094}
         {{- end }}
-        {{- with include "balsa.amqpPort" $ }}
-        - {name: amqp, containerPort: {{ . }}}
+        {{- range $name, $port := include "balsa.optionalPorts" $ | fromYaml }}
+        - {name: {{ $name }}, containerPort: {{ $port }}}
         {{- end }}
-        {{- with include "balsa.managementPort" $ }}
-        - {name: management, containerPort: {{ . }}}
-        {{- end }}
-        {{- if ne (toString $.Values.awaitReplicas) "false" }}
-        # An upgrade goes on when this node has caught up. A restart would not shorten that, so it may take a week.
-        startupProbe:
-          exec: {command: [balsa, ready, --caught-up, "--admin-listen=:9292"]}
-          periodSeconds: 5
-          timeoutSeconds: 6
-          failureThreshold: 120960
-        {{- end }}
-        # The command finds out whether the port speaks TLS, which an httpGet probe must be told.
-        readinessProbe:
-          exec: {command: [balsa, ready, "--admin-listen=:9292"]}
-          periodSeconds: 5
-          timeoutSeconds: 6
-        livenessProbe:
-          tcpSocket: {port: admin}
-          periodSeconds: 10
-          failureThreshold: 6
+        {{- include "balsa.probes" $ | nindent 8 }}
       volumes:
       - name: config
         configMap: {name: {{ $.Release.Name }}}

@@ -1,3 +1,13 @@
+{{- /* The ports of both services. Ingress controllers read appProtocol. */ -}}
+{{- define "balsa.ports" -}}
+{{- $https := hasSuffix "SSL" (include "balsa.protocol" .) -}}
+- {name: kafka, port: 9092, targetPort: kafka}
+- {name: admin, port: 9292, targetPort: admin{{ if $https }}, appProtocol: https{{ end }}}
+{{- range $name, $port := include "balsa.optionalPorts" . | fromYaml }}
+- {name: {{ $name }}, port: {{ $port }}, targetPort: {{ $name }}{{ if and $https (ne $name "amqp") }}, appProtocol: https{{ end }}}
+{{- end }}
+{{- end -}}
+
 # Clients begin at this address and learn those of the nodes.
 apiVersion: v1
 kind: Service
