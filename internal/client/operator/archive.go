@@ -29,8 +29,8 @@ type Archive struct {
 	// Fenced says that a node is a copy, and only reads the archive.
 	Fenced bool `json:"fenced"`
 	// FrozenUntil is the time until which the cluster deletes nothing, because it may be a copy.
-	FrozenUntil time.Time        `json:"frozen_until,omitzero"`
-	Problems    []ArchiveProblem `json:"problems"`
+	FrozenUntil time.Time `json:"frozen_until,omitzero"`
+	Problems    []Finding `json:"problems"`
 
 	// Partial says that the segments and bytes lack partitions whose leader has not reported.
 	Partial bool `json:"partial,omitempty"`
@@ -73,15 +73,6 @@ func (h *Health) setArchive(reports []*protocol.Health) {
 	}
 }
 
-// ArchiveProblem is one thing that is wrong with the archive or the backup.
-type ArchiveProblem struct {
-	Text   string `json:"text"`
-	Remedy string `json:"remedy"`
-	// Fault means that records cannot be read, or are not kept safe. Other problems can wait a
-	// while.
-	Fault bool `json:"fault"`
-}
-
 // JudgeArchive sums up the reports of nodes, and names the problems. It returns nil if no node
 // knows of an archive.
 func JudgeArchive(reports []*protocol.Health) *Archive {
@@ -90,7 +81,7 @@ func JudgeArchive(reports []*protocol.Health) *Archive {
 		return nil
 	}
 	slices.SortFunc(reports, func(a, b *protocol.Health) int { return cmp.Compare(a.Node, b.Node) })
-	a := &Archive{Problems: []ArchiveProblem{}}
+	a := &Archive{Problems: []Finding{}}
 	if without := nodesWhere(reports, func(n *protocol.ArchiveHealth) bool { return n.Location == "" }); without != "" {
 		a.add(true, "start every node with the same archive settings",
 			"the cluster has an archive, but the setting archive is missing on %s: partitions that are led there are neither read from it nor written to it", without)
@@ -117,7 +108,7 @@ func JudgeArchive(reports []*protocol.Health) *Archive {
 
 // HasFault reports whether one of the problems is a fault. a may be nil.
 func (a *Archive) HasFault() bool {
-	return a != nil && slices.ContainsFunc(a.Problems, func(p ArchiveProblem) bool { return p.Fault })
+	return a != nil && slices.ContainsFunc(a.Problems, func(p Finding) bool { return p.Fault })
 }
 
 // Summary describes the archive and the backup in one line, without the problems.
@@ -174,7 +165,7 @@ func (a *Archive) BackupState() string {
 }
 
 func (a *Archive) add(fault bool, remedy, format string, args ...any) {
-	a.Problems = append(a.Problems, ArchiveProblem{Text: fmt.Sprintf(format, args...), Remedy: remedy, Fault: fault})
+	a.Problems = append(a.Problems, Finding{Text: fmt.Sprintf(format, args...), Remedy: remedy, Fault: fault})
 }
 
 // nodesWhere names the nodes whose reports match, such as "nodes 1, 3". It is empty if none

@@ -64,6 +64,7 @@ type Health struct {
 	// unknown then.
 	Refused bool `json:"-"`
 
+	faults       []Finding // Problems with their remedies
 	hidden       Tally
 	seesInternal bool           // the client may describe the internal topics, so probably all
 	led          []ledPartition // the partitions that have a leader, by the metadata
@@ -86,6 +87,9 @@ const isolatedView = "the node that answered is isolated, without a majority or 
 // noHeartbeats is the reason of a node that the cluster has given up.
 const noHeartbeats = "no heartbeats"
 
+// noController is the reason of a node that answers, but is cut off from the controller.
+const noController = "it has no contact with the controller"
+
 // notRegistered is the reason of a node that has replicas, but was removed or has never started.
 const notRegistered = "not registered"
 
@@ -103,6 +107,8 @@ type Node struct {
 
 	Held int  `json:"-"` // replicas of all topics
 	Disk Disk `json:"-"`
+	// Report is nil unless the node has answered, and the client may describe the cluster.
+	Report *protocol.Health `json:"-"`
 }
 
 // Down says whether the node does not serve.
@@ -323,27 +329,60 @@ func (h *Health) Up() (n int) {
 	return n
 }
 
+// fail adds a problem. Its sentence in Problems leaves the remedy out, and that of failAndAdvise has it.
+func (h *Health) fail(f Finding) {
+	h.Problems, h.faults = append(h.Problems, f.Text), append(h.faults, f)
+}
+
+func (h *Health) failAndAdvise(f Finding) {
+	h.Problems, h.faults = append(h.Problems, f.Text+": "+f.Remedy), append(h.faults, f)
+}
+
 // Judge lists the problems of the cluster. It is healthy if there are none.
 func (h *Health) Judge(wantNodes int) {
+	quorum := Quorum{Leaderless: h.Leaderless > 0 || h.Controller < 0}
 	for i := range h.Nodes {
 		if n := &h.Nodes[i]; n.Seen.Disk != nodestate.Healthy {
-			h.Problems = append(h.Problems, n.Seen.Disk.Problem(n.ID)+": "+n.Seen.Disk.Remedy())
+			h.failAndAdvise(faultf(n.Seen.Disk.Remedy(), "%s", n.Seen.Disk.Problem(n.ID)))
 		} else if n.Down() {
-			h.Problems = append(h.Problems, fmt.Sprintf("node %d is %s", n.ID, n.State))
+			quorum.Stopped = quorum.Stopped || n.State != stateDown+noController
+			h.fail(faultf(h.downRemedy(n), "node %d is %s", n.ID, n.State))
 		} else if problem := n.Disk.problem(); problem != "" {
 			h.Problems = append(h.Problems, fmt.Sprintf("the disk of node %d %s", n.ID, problem))
+			h.faults = append(h.faults, n.Disk.Findings(n.ID, h.Archive)...)
 		}
 	}
 	if h.Up() < wantNodes {
-		h.Problems = append(h.Problems, fmt.Sprintf("%d of %d nodes are up", h.Up(), wantNodes))
+		h.fail(faultf("", "%d of %d nodes are up", h.Up(), wantNodes))
 	}
 	if h.Controller < 0 && !(h.Isolated && 2*h.Up() > len(h.Nodes)) { // else the others have one
-		h.Problems = append(h.Problems, "there is no controller")
+		h.fail(faultf(h.unlessIsolated(quorum.ControllerRemedy()), "there is no controller"))
 	}
 	if h.Isolated {
 		h.Problems = append(h.Problems, isolatedView)
+		h.faults = slices.Insert(h.faults, 0, faultf(isolationRemedy(), isolatedView)) // it explains the others
 	}
-	h.Problems = append(h.Problems, h.PartitionProblems()...)
+	for _, problem := range h.PartitionProblems() {
+		h.fail(faultf(h.unlessIsolated(quorum.PartitionRemedy()), "%s", problem))
+	}
 	sortTroubled(h.Troubled)
 	h.Healthy = len(h.Problems) == 0
+}
+
+// unlessIsolated drops a remedy in the view of an isolated node, which may be the only one at fault.
+func (h *Health) unlessIsolated(remedy string) string {
+	if h.Isolated {
+		return ""
+	}
+	return remedy
+}
+
+func (h *Health) downRemedy(n *Node) string {
+	switch n.State {
+	case stateDown + notRegistered:
+		return UnregisteredRemedy
+	case stateDown + noController:
+		return UnlinkedRemedy
+	}
+	return h.unlessIsolated(StoppedRemedy)
 }

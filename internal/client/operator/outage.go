@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"balsa/internal/human"
 	"balsa/internal/rules/nodestate"
@@ -30,7 +29,7 @@ func (o Outage) Problems() (problems []string) {
 			problems = append(problems, fmt.Sprintf(format, args...))
 		}
 	}
-	down := strings.ReplaceAll(strings.Trim(fmt.Sprint(o.Down), "[]"), " ", ", ")
+	down := nodeList(o.Down, ", ")
 	for _, node := range slices.Sorted(maps.Keys(o.States)) {
 		disk := o.States[node].Disk
 		add(disk != nodestate.Healthy, "The disk of node %d %s.", node, disk.Predicate())
@@ -52,4 +51,25 @@ func (o Outage) Problems() (problems []string) {
 	add(o.Leaderless > 0, "There is no leader for %s.", human.Plural(int64(o.Leaderless), "partition"))
 	add(o.InternalLeaderless > 0, "Some groups and transactions have no coordinator.")
 	return problems
+}
+
+// Remedy says how to end the first of Problems. It is empty if there is none.
+func (o Outage) Remedy() string {
+	for _, node := range slices.Sorted(maps.Keys(o.States)) {
+		if disk := o.States[node].Disk; disk != nodestate.Healthy {
+			return disk.Remedy()
+		}
+	}
+	quorum := Quorum{Stopped: len(o.Down) > 0, Leaderless: o.NoController || o.Leaderless+o.InternalLeaderless > 0}
+	switch {
+	case o.Isolated:
+		return isolationRemedy()
+	case len(o.Down) == 1:
+		return StoppedRemedy
+	case o.DiskFull && !quorum.Stopped:
+		return nodestate.Full.Remedy()
+	case quorum != Quorum{}:
+		return quorum.PartitionRemedy()
+	}
+	return ""
 }

@@ -58,10 +58,11 @@ func (c *Cluster) probe(ctx context.Context, h *Health) {
 			case err != nil:
 				n.State = stateDown + c.probeFailure(err)
 			case kafkaerr.IsUnconfirmed(&view.UnknownTags) && !h.Isolated:
-				n.State = stateDown + "it has no contact with the controller"
+				n.State = stateDown + noController
 			default:
 				if n.State, views[i] = stateUp, view; !h.Refused { // a refusal would be a line in the audit log
-					reports[i] = c.probeDisk(ctx, n)
+					n.Report = c.probeDisk(ctx, n)
+					reports[i] = n.Report
 				}
 			}
 		})
@@ -72,7 +73,7 @@ func (c *Cluster) probe(ctx context.Context, h *Health) {
 	h.setArchive(reports)
 	for _, r := range reports {
 		if r != nil && r.ClockAhead != 0 {
-			h.Problems = append(h.Problems, nodestate.ClockProblem(r.Node, r.ClockAhead)+": "+nodestate.ClockRemedy)
+			h.failAndAdvise(faultf(nodestate.ClockRemedy, "%s", nodestate.ClockProblem(r.Node, r.ClockAhead)))
 		}
 	}
 }

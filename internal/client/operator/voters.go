@@ -121,17 +121,19 @@ func (c *Cluster) CheckVoters(ctx context.Context, h *Health) {
 	}
 	q, err := describeQuorum(ctx, c.Broker(h.Controller))
 	if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		h.Problems = append(h.Problems, "the controller does not tell who votes on the metadata")
+		h.fail(faultf("if that lasts, read its log", "the controller does not tell who votes on the metadata"))
 	}
 	var nodes []int32
 	for i := range h.Nodes {
 		nodes = append(nodes, h.Nodes[i].ID)
 	}
-	h.Problems = append(h.Problems, q.voters().problems(nodes)...)
+	for _, problem := range q.voters().problems(nodes) {
+		h.fail(faultf("", "%s", problem))
+	}
 	for _, id := range q.behind() {
 		if slices.Contains(nodes, id) {
-			h.Problems = append(h.Problems,
-				fmt.Sprintf("node %d is behind on the metadata: another failure may stop the cluster; see its log", id))
+			h.fail(faultf("",
+				"node %d is behind on the metadata: another failure may stop the cluster; see its log", id))
 		}
 	}
 }

@@ -20,13 +20,5 @@ func (e *examination) judgeArchive() []finding {
 	if archive == nil {
 		return nil
 	}
-	var found []finding
-	for _, p := range archive.Problems {
-		judge := warningf
-		if p.Fault {
-			judge = faultf
-		}
-		found = append(found, judge(p.Remedy, "%s", p.Text))
-	}
-	return conclude("archive", archive.Summary(), found)
+	return conclude("archive", archive.Summary(), adopt(archive.Problems))
 }

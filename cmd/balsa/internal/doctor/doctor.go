@@ -9,6 +9,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
 )
 
 // Cmd looks for faults between this machine and a cluster.
@@ -101,4 +102,16 @@ func faultf(remedy, format string, args ...any) finding {
 
 func warningf(remedy, format string, args ...any) finding {
 	return finding{Status: isWarning, Text: fmt.Sprintf(format, args...), Remedy: remedy}
+}
+
+// adopt converts the findings that the console shows too.
+func adopt(shared []operator.Finding) (found []finding) {
+	for _, f := range shared {
+		judge := warningf
+		if f.Fault {
+			judge = faultf
+		}
+		found = append(found, judge(f.Remedy, "%s", f.Text))
+	}
+	return found
 }

@@ -1,27 +1,20 @@
 package doctor
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
-	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/rules/nodestate"
 	"balsa/internal/safetext"
 	"balsa/protocol"
 )
 
-// Limits of a healthy node. The alerts in deploy/monitoring have the same limits for disks.
-const (
-	maxClockOffset = time.Second
-	maxSyncTime    = 500 * time.Millisecond
-	minDiskTime    = 2 * human.Day
-	maxInUse       = 0.9 // of file descriptors and connections
-)
+// maxClockOffset is how far the clock of a healthy node may differ from the one here.
+const maxClockOffset = time.Second
 
 // checkupOf returns what a node tells about itself, or nil. A node that cannot be reached at the
 // address that it advertises may be behind a seed address.
@@ -64,57 +57,42 @@ func (e *examination) judgeNodes() []finding {
 			found = append(found, faultf("its log says what it waits for", "node %d serves no clients: %s",
 				n.id, connect.DialReason(n.visit.silent)))
 		case n.unregistered:
-			found = append(found, faultf("start it, with --join if it was removed; or run `balsa cluster drain`",
+			found = append(found, faultf(operator.UnregisteredRemedy,
 				"node %d has replicas, but is not registered", n.id))
 		case n.down == "" && n.visit.isolated && !e.cluster.Isolated:
-			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between these two",
+			found = append(found, faultf(operator.UnlinkedRemedy,
 				"node %d has no contact with the controller, node %d", n.id, e.cluster.Controller))
 		case n.down == "" && n.visit.health != nil && n.visit.health.Unheard != nil:
-			found = append(found, faultf("open the ports for brokers (`--peer-listen`) between these two",
-				"node %d does not hear node %d, although other nodes do", n.id, *n.visit.health.Unheard))
-		case n.down == "" && n.seen.Demoted:
-			undo := fmt.Sprintf("after its maintenance: `balsa cluster demote %d --undo`", n.id)
-			found = append(found, warningf(undo, "node %d is demoted", n.id))
-		case n.down == "" && !n.seen.LeadsFrom.IsZero():
-			found = append(found, warningf("look for restarts, pauses and disk faults in its log",
-				"node %d was away repeatedly, so it does not lead yet", n.id))
+			found = append(found, adopt(operator.Report{ID: n.id, Health: n.visit.health}.LinkFindings())...)
 		case n.down == "":
+			found = append(found, adopt(operator.LeadershipFindings(n.id, n.seen))...)
 		case n.visit.served():
 			found = append(found, faultf("open its port for brokers (`--peer-listen`) to the other nodes",
 				"node %d answers here at %s, but the other nodes hear nothing from it", n.id, n.address))
 		default:
-			remedy := "start it; its log says why it stopped. " +
-				"If its disk is lost, see docs/lost-disk.md"
-			found = append(found, faultf(remedy, "node %d at %s is %s", n.id, n.address, n.down))
+			found = append(found, faultf(operator.StoppedRemedy, "node %d at %s is %s", n.id, n.address, n.down))
 		}
 	}
 	if e.cluster.Controller < 0 {
-		found = append(found, faultf(e.majorityRemedy("start a majority of the nodes"),
+		found = append(found, faultf(e.quorum().ControllerRemedy(),
 			"there is no controller, so nothing can be created or changed"))
 	}
 	return conclude("nodes", human.Plural(int64(len(e.nodes)), "node")+" in the cluster, none is down", found)
 }
 
-// majorityRemedy returns the remedy for Raft groups that lack replicas. That is start only if some node
-// does not run.
-func (e *examination) majorityRemedy(start string) string {
+// quorum says why Raft groups lack replicas.
+func (e *examination) quorum() operator.Quorum {
 	sick := func(n examinedNode) bool { return n.seen.Disk != nodestate.Healthy }
 	stopped := func(n examinedNode) bool { return n.down != "" && !sick(n) && !n.visit.served() && !n.visit.starts() }
-	const lost = "if disks are lost, see `balsa cluster recover --help`"
-	switch leaderless := e.cluster.Leaderless > 0 || e.cluster.Controller < 0; {
-	case slices.ContainsFunc(e.nodes, stopped) && leaderless:
-		return start + "; " + lost
-	case slices.ContainsFunc(e.nodes, stopped):
-		return start
-	case leaderless:
-		return "mend the other faults here, or read the nodes' logs; " + lost
+	return operator.Quorum{
+		Stopped:    slices.ContainsFunc(e.nodes, stopped),
+		Leaderless: e.cluster.Leaderless > 0 || e.cluster.Controller < 0,
 	}
-	return "mend the other faults here, or wait until the replicas have caught up"
 }
 
 // judgeReleases finds upgrades that have not ended. They only warn: all releases serve clients.
 func (e *examination) judgeReleases() []finding {
-	nodes := map[string][]int32{}
+	nodes := operator.Releases{}
 	checkups := e.checkups()
 	tells := func(c *checkup) bool { return c.health != nil }
 	some := slices.ContainsFunc(slices.Collect(maps.Values(checkups)), tells)
@@ -124,7 +102,7 @@ func (e *examination) judgeReleases() []finding {
 			release = "an earlier balsa"
 		}
 		if release != "" {
-			nodes[release] = append(nodes[release], id)
+			nodes.Add(release, id)
 		}
 	}
 	releases := slices.Sorted(maps.Keys(nodes))
@@ -134,12 +112,7 @@ func (e *examination) judgeReleases() []finding {
 	if len(releases) == 1 {
 		return conclude("versions", "all nodes run "+releases[0], e.judgeFeatures())
 	}
-	var runs []string
-	for _, release := range releases {
-		slices.Sort(nodes[release])
-		runs = append(runs, fmt.Sprintf("%s on node %s", release, cli.NodeList(nodes[release])))
-	}
-	return conclude("versions", "", []finding{warningf("finish the upgrade: install the latest of them on all nodes", "%s", strings.Join(runs, ", "))})
+	return conclude("versions", "", adopt(nodes.Findings()))
 }
 
 // judgeFeatures finds a Kafka cluster whose upgrade lacks the last step. balsa has no such step.
@@ -189,6 +162,14 @@ type node struct {
 	*protocol.Health
 }
 
+// judgeEach judges one part of each node's report.
+func judgeEach(all []node, judge func(operator.Report) []operator.Finding) (found []finding) {
+	for _, n := range all {
+		found = append(found, adopt(judge(operator.Report{ID: n.id, Health: n.Health}))...)
+	}
+	return found
+}
+
 // judgeClocks compares the clocks of the nodes with the one here. If all nodes disagree with it, the
 // clock here is wrong.
 func judgeClocks(all []node) []finding {
@@ -216,55 +197,25 @@ func judgeClocks(all []node) []finding {
 }
 
 func judgeSyncs(all []node) []finding {
-	var found []finding
 	var slowest time.Duration
 	for _, n := range all {
 		slowest = max(slowest, n.Sync)
-		if n.Sync > maxSyncTime {
-			found = append(found, warningf("find out what else uses that disk: `iostat -x 5`", "the disk of node %d is slow: an fsync takes up to %s", n.id, n.Sync))
-		}
 	}
 	fine := "nothing was written lately"
 	if slowest > 0 {
 		fine = "takes up to " + slowest.String()
 	}
-	return conclude("fsync", fine, found)
+	return conclude("fsync", fine, judgeEach(all, operator.Report.SyncFindings))
 }
 
-// judgeDescriptors finds nodes that will soon refuse connections, or cannot open files.
 func judgeDescriptors(all []node) []finding {
-	var found []finding
-	for _, n := range all {
-		if float64(n.OpenFiles) > maxInUse*float64(n.MaxOpenFiles) {
-			found = append(found, faultf("raise the limit: `LimitNOFILE=1048576` in its systemd unit, or `ulimit -n 1048576`",
-				"node %d uses %d of %d file descriptors", n.id, n.OpenFiles, n.MaxOpenFiles))
-		}
-		if float64(n.Connections) > maxInUse*float64(n.MaxConnections) {
-			found = append(found, faultf("close connections of clients, or raise max-connections and the limit of file descriptors (`ulimit -n`)",
-				"node %d has %d of %d connections, and refuses more", n.id, n.Connections, n.MaxConnections))
-		}
-	}
+	found := judgeEach(all, operator.Report.DescriptorFindings)
 	return conclude("descriptors", "enough for files and connections", found)
 }
 
-// judgeLimits names the limits at which nodes have refused requests lately. It says nothing if
-// there are none, because nodes of earlier releases do not tell.
+// judgeLimits says nothing if no node is at a limit, because nodes of earlier releases do not tell.
 func judgeLimits(all []node) []finding {
-	var found []finding
-	for _, n := range all {
-		if n.Limits == nil {
-			continue
-		}
-		for _, l := range n.Limits.Reached {
-			whose := ""
-			if l.User != "" {
-				whose = " for " + l.User
-			}
-			ago := human.Roughly(max(n.Now.Sub(l.Last).Round(time.Second), time.Second))
-			found = append(found, warningf(l.Reason, "node %d has reached the limit on %s%s: %s, the last %s ago",
-				n.id, l.Name, whose, human.Plural(l.Refused, "refusal"), ago))
-		}
-	}
+	found := judgeEach(all, operator.Report.LimitFindings)
 	if len(found) == 0 {
 		return nil
 	}

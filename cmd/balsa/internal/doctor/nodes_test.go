@@ -47,7 +47,7 @@ func TestOnlyStoppedNodesAreToBeStarted(t *testing.T) {
 		"starting": {down: "down", visit: &visit{silent: kafkaerr.ErrIsolated}},
 	} {
 		e := examination{nodes: []examinedNode{n}}
-		if got := e.majorityRemedy("start it"); strings.Contains(got, "start it") != (name == "stopped") {
+		if got := e.quorum().PartitionRemedy(); strings.Contains(got, "start") != (name == "stopped") {
 			t.Errorf("%s: %s", name, got)
 		}
 	}

@@ -3,10 +3,8 @@ package doctor
 import (
 	"maps"
 	"slices"
-	"strings"
 
-	"balsa/internal/human"
-	"balsa/protocol"
+	"balsa/internal/client/operator"
 )
 
 // judgeUnguarded names the nodes that have security in their data, but do not enforce it. It says
@@ -15,24 +13,13 @@ func (e *examination) judgeUnguarded() (found []finding) {
 	checkups := e.checkups()
 	for _, id := range slices.Sorted(maps.Keys(checkups)) {
 		h := checkups[id].health
-		if h == nil || h.Unguarded == (protocol.Unguarded{}) {
+		if h == nil {
 			continue
 		}
-		var signs []string
-		remedy := "start it with `balsa server --secure`, see docs/security.md"
-		if h.Unguarded.WasSecure {
-			signs = append(signs, "its data directory was made with --secure")
-			remedy = "start it with --secure again; if it should be open, delete `security` in its data directory"
+		for _, f := range adopt(operator.Report{ID: id, Health: h}.UnguardedFindings()) {
+			f.Check = "security"
+			found = append(found, f)
 		}
-		if n := h.Unguarded.ACLs; n > 0 {
-			signs = append(signs, "it ignores "+human.Plural(int64(n), "ACL"))
-		}
-		if n := h.Unguarded.Users; n > 0 {
-			signs = append(signs, "it has "+human.Plural(int64(n), "user")+" but asks for no login")
-		}
-		f := faultf(remedy, "node %d lets every client do everything: %s", id, strings.Join(signs, "; "))
-		f.Check, f.Status = "security", isWarning
-		found = append(found, f)
 	}
 	return found
 }
