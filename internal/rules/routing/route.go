@@ -23,6 +23,13 @@ type Route struct {
 	Dormant *Link
 }
 
+// Copy is the fate of a published message in one queue or stream of its Route.
+type Copy struct {
+	Queue  Name
+	Hidden bool  // the publisher may not describe the queue
+	Err    error // nil: the queue has stored the message
+}
+
 // router routes one message.
 type router struct {
 	Route

@@ -45,7 +45,7 @@ func (p *publishing) answered() {
 	ch, c := p.channel, &p.channel.confirms
 	oldest := c.open.Front() == p.element
 	c.open.Remove(p.element)
-	ch.server.traffic.countPublish(p)
+	ch.server.traffic.countPublish(ch.conn.vhost, p)
 	if p.refused {
 		c.refusals++
 		ch.server.counts.refused.Add(1)

@@ -76,8 +76,7 @@ func (ch *channel) handleHeader(f amqp.Frame) (err *amqp.Error) {
 		return err
 	}
 	if a.missing > routing.MaxMessageBytes { // its body is skipped
-		ch.submit(command{id: a.id, fault: failed("message size %d is larger than configured max size %d",
-			a.missing, routing.MaxMessageBytes)})
+		ch.submit(command{id: a.id, fault: tooLarge(a.missing)})
 		return nil
 	}
 	p.bytes = commandBytes + decodedRatio*len(f.Payload) + int(a.missing)
@@ -100,4 +99,8 @@ func (a *assembly) addBody(f amqp.Frame) *amqp.Error {
 		a.publishing.Body = append(a.publishing.Body, f.Payload...)
 	}
 	return nil
+}
+
+func tooLarge(size uint64) *amqp.Error {
+	return failed("message size %d is larger than configured max size %d", size, routing.MaxMessageBytes)
 }

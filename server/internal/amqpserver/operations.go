@@ -94,7 +94,7 @@ func (c *conn) decide(verb routing.Verb, entry routing.Entry) (op routing.Operat
 	op, err = state.Authorize(routing.Operation{Verb: verb, Entry: entry, Connection: c.id},
 		rights, s.Owners.RoutingOwner(c.caller.Principal, c.caller.Host))
 	if err != nil {
-		c.audit(rights)
+		s.audit(&c.session, rights)
 		return op, false, err
 	}
 	plan, err := state.Decide(op)
@@ -103,17 +103,21 @@ func (c *conn) decide(verb routing.Verb, entry routing.Entry) (op routing.Operat
 
 // require refuses a client that lacks one of some rights.
 func (c *conn) require(needed ...routing.Right) *amqp.Error {
-	rights := c.server.Rights(c.caller)
+	return c.server.require(&c.session, needed...)
+}
+
+func (s *Server) require(from *session, needed ...routing.Right) *amqp.Error {
+	rights := s.Rights(from.caller)
 	if rights == nil {
 		return nil
 	}
-	defer c.audit(rights)
+	defer s.audit(from, rights)
 	return routing.Require(rights, needed...)
 }
 
-func (c *conn) audit(rights *access.Rights) {
+func (s *Server) audit(from *session, rights *access.Rights) {
 	for _, refused := range rights.Refused() {
-		c.server.Audit.Refused(c.caller, "AMQP", refused.String())
+		s.Audit.Refused(from.caller, "AMQP", refused.String())
 	}
 }
 
@@ -123,9 +127,11 @@ var lineEnds = strings.NewReplacer("\n", "", "\r", "")
 func (c *conn) nameOf(name string) routing.Name { return c.resolve(lineEnds.Replace(name)) }
 
 // resolve returns a name in the client's virtual host.
-func (c *conn) resolve(name string) routing.Name {
-	if !routing.NeedsHash(c.vhost) { // spares each publish the allocations of a State
-		return routing.Name{VHost: c.vhost, Name: name}
+func (c *conn) resolve(name string) routing.Name { return c.server.resolve(c.vhost, name) }
+
+func (s *Server) resolve(vhost, name string) routing.Name {
+	if !routing.NeedsHash(vhost) { // spares each publish the allocations of a State
+		return routing.Name{VHost: vhost, Name: name}
 	}
-	return c.server.state().Resolve(c.vhost, name)
+	return s.state().Resolve(vhost, name)
 }

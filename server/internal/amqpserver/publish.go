@@ -5,6 +5,7 @@ import (
 	"container/list"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/amqp"
@@ -39,10 +40,10 @@ func (ch *channel) publish(m *amqp.BasicPublish, p *publishing) *amqp.Error {
 		return amqp.Errorf(amqp.NotImplemented, "immediate=true")
 	}
 	p.Exchange, p.Key, p.mandatory = m.Exchange, m.Key, m.Mandatory
-	if err := ch.checkProperties(p); err != nil {
+	if err := ch.conn.checkProperties(p, ch.replyAddress); err != nil {
 		return err
 	}
-	if err := ch.conn.route(p); err != nil {
+	if err := ch.server.route(&ch.conn.session, p); err != nil {
 		return err
 	}
 	if ch.tx != nil {
@@ -53,15 +54,16 @@ func (ch *channel) publish(m *amqp.BasicPublish, p *publishing) *amqp.Error {
 	return nil
 }
 
-func (ch *channel) checkProperties(p *publishing) (err *amqp.Error) {
-	if user := p.Properties.Get(amqp.UserID); p.Properties.Has(amqp.UserID) && user != ch.conn.userName {
-		return failed("user_id property set to '%s' but authenticated user was '%s'", user, ch.conn.userName)
+// checkProperties also sets p.keys. replyAddress is that of the channel for direct replies, or empty.
+func (from *session) checkProperties(p *publishing, replyAddress string) (err *amqp.Error) {
+	if user := p.Properties.Get(amqp.UserID); p.Properties.Has(amqp.UserID) && user != from.userName {
+		return failed("user_id property set to '%s' but authenticated user was '%s'", user, from.userName)
 	}
 	if p.Properties.Get(amqp.ReplyTo) == replyQueue {
-		if ch.replyAddress == "" {
+		if replyAddress == "" {
 			return failed("fast reply consumer does not exist")
 		}
-		p.Properties.Set(amqp.ReplyTo, ch.replyAddress)
+		p.Properties.Set(amqp.ReplyTo, replyAddress)
 	}
 	p.keys, err = p.TakeKeys()
 	return cmp.Or(err, p.Check())
@@ -69,8 +71,8 @@ func (ch *channel) checkProperties(p *publishing) (err *amqp.Error) {
 
 // route checks the publisher's rights, and finds the queues of a message. A named exchange needs
 // the right to write to it. The default exchange needs that right for each queue.
-func (c *conn) route(p *publishing) (err *amqp.Error) {
-	s, name := c.server, c.resolve(p.Exchange)
+func (s *Server) route(from *session, p *publishing) (err *amqp.Error) {
+	name := s.resolve(from.vhost, p.Exchange)
 	if _, direct := requesterNode(&p.Message); direct {
 		return nil
 	}
@@ -82,7 +84,8 @@ func (c *conn) route(p *publishing) (err *amqp.Error) {
 		written = p.keys
 	}
 	for _, resource := range written {
-		if err := c.require(routing.May(kmsg.ACLOperationWrite, c.resolve(resource))); err != nil {
+		needed := routing.May(kmsg.ACLOperationWrite, s.resolve(from.vhost, resource))
+		if err := s.require(from, needed); err != nil {
 			return err
 		}
 	}
@@ -95,7 +98,7 @@ func (c *conn) route(p *publishing) (err *amqp.Error) {
 		return amqp.Errorf(amqp.AccessRefused, "cannot publish to internal %s", name.AsExchange())
 	}
 	if s.Owners != nil {
-		err = c.routeByOwners(topology, exchange, p)
+		err = s.routeByOwners(from, topology, exchange, p)
 	} else {
 		p.route, err = topology.Route(exchange, &p.Message, p.keys, nil)
 	}
@@ -108,12 +111,14 @@ func (c *conn) route(p *publishing) (err *amqp.Error) {
 // routeByOwners routes a message past dormant bindings. Those of other users must not stop the
 // publisher, so they are only reported. Its own ones refuse the message: always if they are from a
 // deleted user of its name, and otherwise if no queue gets it.
-func (c *conn) routeByOwners(topology routing.Topology, exchange *routing.Exchange, p *publishing) *amqp.Error {
-	s, missesOwn := c.server, false
+func (s *Server) routeByOwners(
+	from *session, topology routing.Topology, exchange *routing.Exchange, p *publishing,
+) *amqp.Error {
+	missesOwn := false
 	var unadopted *amqp.Error
 	route, err := topology.Route(exchange, &p.Message, p.keys, func(l routing.Link) bool {
 		allowed := s.Owners.Allows(l)
-		if allowed || l.Owner.User != c.caller.Principal {
+		if allowed || l.Owner.User != from.caller.Principal {
 			return allowed
 		}
 		missesOwn = true
@@ -126,7 +131,7 @@ func (c *conn) routeByOwners(topology routing.Topology, exchange *routing.Exchan
 	p.route, p.refused = route, missesOwn && len(route.Queues) == 0
 	if route.Dormant != nil {
 		s.notice("a binding routes nothing, because its owner lacks a right: see `balsa doctor`",
-			"vhost", c.vhost, "exchange", route.Dormant.From.Name, "destination", route.Dormant.To.Name)
+			"vhost", from.vhost, "exchange", route.Dormant.From.Name, "destination", route.Dormant.To.Name)
 	}
 	return cmp.Or(err, unadopted)
 }
@@ -160,17 +165,12 @@ func (ch *channel) forward(p *publishing) {
 		p.pending++
 		ch.publishInOrder(nil, func() { s.replies.add(p.Key, p) })
 	}
-	feature := image.Feature(cluster.FeatureQueue)
 	for _, queue := range p.route.Queues {
 		t := image.TopicsByName[c.resolve(queue).Topic()]
 		if t == nil {
 			continue
 		}
-		level := ""
-		if p.Properties.Has(amqp.Priority) {
-			level = p.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
-		}
-		copied := routing.WithTTL(routing.WithPriority(record, level), image.Routing.SenderTTL(t.Name, feature))
+		copied := p.copyFor(image, t, record)
 		c.beginSending(p.bytes)
 		p.pending++
 		p.copies++
@@ -178,4 +178,14 @@ func (ch *channel) forward(p *publishing) {
 	}
 	p.answered()
 	ch.flushConfirms()
+}
+
+// copyFor returns the record of the message with the headers that one queue needs.
+func (p *publishing) copyFor(image *cluster.Image, t *cluster.Topic, record kgo.Record) *kgo.Record {
+	level := ""
+	if p.Properties.Has(amqp.Priority) {
+		level = p.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
+	}
+	ttl := image.Routing.SenderTTL(t.Name, image.Feature(cluster.FeatureQueue))
+	return routing.WithTTL(routing.WithPriority(record, level), ttl)
 }

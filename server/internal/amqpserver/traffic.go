@@ -60,8 +60,8 @@ func livingExchanges(t routing.Topology) func(routing.Name) bool {
 	}
 }
 
-// countPublish counts a message that its queues have answered. The caller holds conn.mu.
-func (t *traffic) countPublish(p *publishing) {
+// countPublish counts a message that its queues have answered. The caller holds conn.mu, if there is one.
+func (t *traffic) countPublish(vhost string, p *publishing) {
 	n := tally{publishedIn: 1, publishedOut: int64(p.copies)}
 	switch {
 	case p.refused || p.routed:
@@ -70,7 +70,7 @@ func (t *traffic) countPublish(p *publishing) {
 	default:
 		n[dropped] = 1
 	}
-	t.exchanges.add(routing.Name{VHost: p.channel.conn.vhost, Name: p.Exchange}, time.Now(), n)
+	t.exchanges.add(routing.Name{VHost: vhost, Name: p.Exchange}, time.Now(), n)
 }
 
 // countStreamed counts a delivery from a stream.

@@ -49,7 +49,7 @@ func (ch *channel) commit() *amqp.Error {
 	defer ch.endTransaction()
 	for i, p := range ch.tx.publishes {
 		if ch.server.Owners != nil { // the rights may have changed
-			if err := ch.conn.route(p); err != nil {
+			if err := ch.server.route(&ch.conn.session, p); err != nil {
 				return err
 			}
 		}
