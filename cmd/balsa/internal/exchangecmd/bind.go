@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
 	"balsa/internal/rules/routing"
 )
 
@@ -37,18 +36,6 @@ func (c *oneBinding) binding() (b *routing.Binding, err error) {
 	return b, err
 }
 
-// alike returns the stored bindings that `describe` shows as b. Clients choose the widths of numbers
-// in the arguments, and those tell bindings apart.
-func (s *session) alike(b *routing.Binding) (found []*routing.Binding) {
-	for other := range s.BindingsFrom(b.Source) {
-		if other.Destination == b.Destination && other.ToExchange == b.ToExchange && other.Key == b.Key &&
-			operator.Arguments(other.Arguments) == operator.Arguments(b.Arguments) {
-			found = append(found, other)
-		}
-	}
-	return found
-}
-
 type bindCmd struct{ oneBinding }
 
 // Run adds the binding. If it exists, the user becomes its owner.
@@ -58,8 +45,8 @@ func (c *bindCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	return withSession(ctx, &c.Connection, func(ctx context.Context, s *session) error {
-		if err := s.do(ctx, routing.Declare, append(s.alike(b), b)[0]); err != nil {
-			return err
+		if err := s.cluster.Bind(ctx, s.Topology, b); err != nil {
+			return withHint(err, b)
 		}
 		fmt.Fprintf(std.Out, "bound %s to exchange %s\n", b.Destination, c.Name)
 		if e := s.Exchange(b.Source); e != nil && e.Type == routing.Topic && b.Key == "" {
@@ -81,7 +68,7 @@ func (c *unbindCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	return withSession(ctx, &c.Connection, func(ctx context.Context, s *session) error {
-		found := s.alike(b)
+		found := s.Alike(b)
 		if len(found) == 0 && c.IfExists {
 			fmt.Fprintln(std.Out, "the binding does not exist")
 			return nil
@@ -89,10 +76,8 @@ func (c *unbindCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return cli.Failf("`balsa exchange describe` shows its bindings",
 				"%s has no binding of %s with this key and these arguments", b.Source.AsExchange(), b.Destination)
 		}
-		for _, stored := range found {
-			if err := s.do(ctx, routing.Delete, stored); err != nil {
-				return err
-			}
+		if err := s.cluster.Unbind(ctx, s.Topology, b); err != nil {
+			return withHint(err, b)
 		}
 		fmt.Fprintf(std.Out, "unbound %s from exchange %s\n", b.Destination, c.Name)
 		return nil

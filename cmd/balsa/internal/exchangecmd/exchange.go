@@ -4,9 +4,8 @@ package exchangecmd
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -61,25 +60,11 @@ const argumentHelp = `A value of --arg that is JSON has that type: 5 is a number
 Any other value is a string.`
 
 func (f *argumentFlags) table() (amqp.Table, error) {
-	fields := map[string]any{}
-	for _, pair := range f.Arg {
-		name, value, ok := strings.Cut(pair, "=")
-		if _, twice := fields[name]; !ok || twice {
-			return nil, cli.Usagef("for example --arg x-match=any", "--arg %q: want NAME=VALUE, each name once", pair)
-		}
-		if fields[name] = value; json.Valid([]byte(value)) {
-			fields[name] = json.RawMessage(value)
-		}
-	}
-	var table rabbitmq.Arguments
-	text, err := json.Marshal(fields)
-	if err == nil {
-		err = table.UnmarshalJSON(text)
-	}
+	table, err := rabbitmq.ParsePairs(f.Arg)
 	if err != nil {
-		return nil, cli.Usagef("", "--arg: %w", err)
+		return nil, cli.Usagef("for example --arg x-match=any", "--arg %w", err)
 	}
-	return amqp.Table(table), nil
+	return table, nil
 }
 
 // session is a client, with the topology from before the command's changes.
@@ -118,18 +103,23 @@ func withSessionAround(
 }
 
 func (s *session) do(ctx context.Context, verb routing.Verb, entry routing.Entry) error {
-	results, err := s.cluster.AlterTopology(ctx, routing.Operation{Verb: verb, Entry: entry})
-	if err != nil || results[0] == nil {
+	return withHint(s.cluster.AlterEntry(ctx, verb, entry), entry)
+}
+
+// withHint adds a hint if err is the brokers' refusal of an entry. err may be nil.
+func withHint(err error, entry routing.Entry) error {
+	refusal, refused := errors.AsType[*amqp.Error](err)
+	if !refused {
 		return err
 	}
 	hint := ""
-	if results[0].Code == amqp.NotFound {
+	if refusal.Code == amqp.NotFound {
 		hint = "`balsa exchange list` shows the exchanges, and `balsa topic list` the queues and streams"
 	}
-	if _, isPolicy := entry.(*routing.Policy); isPolicy && routing.LacksPolicies(results[0]) {
+	if _, isPolicy := entry.(*routing.Policy); isPolicy && routing.LacksPolicies(refusal) {
 		return cli.Failf("upgrade all nodes", "policies need release 0.5 on every node")
 	}
-	return cli.Failf(hint, "%s", results[0].Text)
+	return cli.Failf(hint, "%s", refusal.Text)
 }
 
 func noExchange(n routing.Name) error {
