@@ -27,7 +27,8 @@ func (s *Server) console() (*console.Console, error) {
 		Cluster: clusters.of, OwnHost: s.isOwnHost, Connections: s.status.Clients, Node: int32(s.node),
 		Logger: s.logger, Now: time.Now,
 		OtherConnections: s.status.ClientsOfOthers, Strangers: s.newAudit(), Isolation: s.contact,
-		Outage: outages.of, ReadOnly: s.config.ConsoleReadOnly,
+		Publish: s.frontEnds.amqp.PublishOne,
+		Outage:  outages.of, ReadOnly: s.config.ConsoleReadOnly,
 	}
 	if s.needsLogin() {
 		people, err := s.newLogin(c.Strangers)

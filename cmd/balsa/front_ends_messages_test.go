@@ -61,7 +61,7 @@ func (d *frontEnds) agreeOnMessages() {
 	}
 	held, page := d.must("", "queue", "peek", "mixed", "-n", "1", "-o", "json"), d.page("/queues/mixed?open=0-1", nil)
 	d.agree("the holder", "balsa-cli at 127.0.0.1", map[string][2]string{
-		"queue peek": {held, `"holder":"(.+?) \(`}, "the console": {page, `Holder</dt><dd>(.+?) \(`},
+		"queue peek": {held, `"holder":"(.+?) \(`}, "the console": {page, `Holder</dt><dd[^>]*>(.+?)<`},
 	})
 	d.agree("deliveries and priority", "1 normal", map[string][2]string{
 		"queue peek":  {held, `"(?:deliveries|priority)":"?(\w+)`},

@@ -80,6 +80,7 @@ type queueActivity struct {
 	history
 
 	Workers int64
+	Parked  bool // the messages are dead letters, which need no worker
 	Clients []operator.WorkerClient
 	Refresh string // URL
 }
@@ -89,7 +90,7 @@ func (v *visit) activities(stats ...queue.Stats) []queueActivity {
 	all, zone := make([]queueActivity, len(stats)), v.now().Location()
 	for i, a := range v.ops.QueueActivity(v.r.Context(), stats) {
 		refresh := queueURL(stats[i].Queue, "/activity", stats[i].Group, nil)
-		all[i] = queueActivity{history{a.History, zone}, a.Workers, a.Clients(), refresh}
+		all[i] = queueActivity{history{a.History, zone}, a.Workers, stats[i].HoldsDeadLetters, a.Clients(), refresh}
 	}
 	return all
 }

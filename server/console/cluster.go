@@ -27,6 +27,13 @@ func (*clusterPage) Used(d operator.Disk) int64 {
 	return 100 * (d.Total - d.Free) / d.Total
 }
 
+// Others returns the findings that the part about the archive lacks.
+func (p *clusterPage) Others() []operator.Finding {
+	return slices.DeleteFunc(p.Findings(), func(f operator.Finding) bool {
+		return p.Archive != nil && slices.Contains(p.Archive.Problems, f)
+	})
+}
+
 // TroubledOf returns the troubled partitions of internal topics, or those of users' topics.
 func (p *clusterPage) TroubledOf(internal bool) []operator.Troubled {
 	return slices.DeleteFunc(slices.Clone(p.Troubled), func(t operator.Troubled) bool {

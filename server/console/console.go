@@ -22,6 +22,7 @@ import (
 	"balsa/internal/client/schemas"
 	"balsa/internal/httpserver"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
@@ -70,6 +71,9 @@ type Config struct {
 	// Outage returns the problems that this node knows of and the caller may see. It is called for
 	// each page, and must not wait. Nil: pages have no banner.
 	Outage func(access.Caller) operator.Outage
+	// Publish publishes a message as a client of AMQP does, with the caller's rights. It returns the
+	// answer of each queue. Nil: the console cannot publish to exchanges.
+	Publish func(ctx context.Context, by access.Caller, vhost string, m routing.Message) ([]routing.Copy, error)
 	// ReadOnly makes the console refuse every change, whatever the rights of the user are.
 	ReadOnly bool
 	Logger   *slog.Logger
@@ -83,6 +87,7 @@ type Console struct {
 	handler   http.Handler
 	reading   *slots // for the requests that read messages
 	waiting   *slots // for requests that wait for new messages
+	measuring *slots // for the overview
 }
 
 const (
@@ -105,7 +110,7 @@ func New(c Config) (*Console, error) {
 	}
 	console := &Console{
 		config: c, templates: templates,
-		reading: newSlots(maxReading), waiting: newSlots(maxWaiting),
+		reading: newSlots(maxReading), waiting: newSlots(maxWaiting), measuring: newSlots(maxOverviews),
 	}
 	console.handler = console.guard(console.routes())
 	return console, nil
@@ -127,7 +132,7 @@ func (c *Console) routes() http.Handler {
 	mux.HandleFunc("POST /login", c.login)
 	mux.HandleFunc("POST /logout", c.logout)
 	for pattern, page := range map[string]func(*visit) error{
-		"GET /{$}":                       (*visit).home,
+		"GET /{$}":                       (*visit).overview,
 		"GET /topics":                    (*visit).topics,
 		"GET /topics/{topic}":            (*visit).messages,
 		"GET /topics/{topic}/raw":        (*visit).raw,
@@ -191,6 +196,9 @@ func (c *Console) routeDialogs(mux *http.ServeMux) {
 		"/queues/{queue}/limit":  (*visit).changeLimit,
 		"/queues/{queue}/pause":  (*visit).pauseQueue,
 		"/queues/{queue}/resume": (*visit).resumeQueue,
+		"/exchanges/publish":     (*visit).publish,
+		"/exchanges/bind":        (*visit).bind,
+		"/exchanges/unbind":      (*visit).unbind,
 		"/new/schedule":          (*visit).createSchedule,
 		"/schedules/edit":        (*visit).editSchedule,
 		"/schedules/pause":       (*visit).pauseSchedule,
@@ -239,6 +247,7 @@ func (c *Console) page(answer func(*visit) error) http.Handler {
 		defer context.AfterFunc(lasts, cancel)()
 		v := &visit{Console: c, w: w, r: r.WithContext(ctx), caller: caller, lasts: lasts, cluster: c.config.Cluster(caller)}
 		v.ops = &operator.Cluster{Client: v.cluster.Requestor, Broker: v.cluster.Broker, Timeout: pageTime}
+		v.ops.Reason = whySilent
 		if v.mustNotAnswer() {
 			v.fail(kafkaerr.ErrIsolated)
 		} else if err := answer(v); err != nil {
@@ -262,10 +271,8 @@ func callerOf(r *http.Request) access.Caller {
 	return access.Caller{Principal: acl.Anonymous, Host: "/" + httpserver.ClientHost(r), ClientID: clientID}
 }
 
-func (v *visit) home() error {
-	redirect(v.w, v.r, "/topics")
-	return nil
-}
+// whySilent implements operator.Cluster.Reason. The gateway's errors would mean nothing to people.
+func whySilent(error) string { return "it does not answer" }
 
 func (v *visit) unknownPage() error {
 	return &plainError{Status: http.StatusNotFound, Title: "There is no such page"}

@@ -16,7 +16,7 @@ const maxDialogBytes = 128 << 10
 // dialog is a page with one form, which makes one change. One function builds the dialog for both
 // GET and POST, and passes it to visit.ask.
 type dialog struct {
-	Section  string // of the navigation
+	Section  string // the list above the dialog
 	Subject  link   // the thing that changes; zero: it does not exist yet
 	Title    string
 	Question string
@@ -31,6 +31,9 @@ type dialog struct {
 	// the change if the state is another one by then.
 	State string
 }
+
+// AboutTopics says whether the names in the dialog are those of topics and groups. See markName.
+func (d *dialog) AboutTopics() bool { return d.Section != "users" && d.Section != "exchanges" }
 
 // fingerprint returns a short State for any texts.
 func fingerprint(texts ...string) string {
@@ -78,7 +81,11 @@ func (v *visit) ask(d *dialog, change func(form url.Values) (next string, err er
 			status = d.Problem.Status
 		}
 	}
-	v.show(status, "dialog", d.Section, d.Title, d)
+	section := d.Section
+	if section == "exchanges" { // their list is a tab of the queues
+		section = "queues"
+	}
+	v.show(status, "dialog", section, d.Title, d)
 	return nil
 }
 

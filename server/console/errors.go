@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/amqp"
 	"balsa/internal/client/operator"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
@@ -75,6 +76,9 @@ func explain(err error) *plainError {
 			"So it does not know what this page would show. Open the console of another node. The page Cluster names the nodes that are down.",
 		}
 	}
+	if refusal, ok := errors.AsType[*amqp.Error](err); ok {
+		return explainRefusal(refusal)
+	}
 	if plain := explainCode(err); plain != nil {
 		return plain
 	}
@@ -87,6 +91,20 @@ func explain(err error) *plainError {
 		return &plainError{http.StatusGatewayTimeout, "The cluster took too long to answer", "Try again, or ask for less at once."}
 	}
 	return &plainError{http.StatusBadGateway, "The cluster cannot answer this", err.Error()}
+}
+
+// explainRefusal returns the message for an error that a client of AMQP would get too.
+func explainRefusal(refusal *amqp.Error) *plainError {
+	help := capital(safetext.Line(refusal.Text)) + "."
+	switch refusal.Code {
+	case amqp.AccessRefused:
+		return &plainError{http.StatusForbidden, "You may not do this", help}
+	case amqp.NotFound:
+		return &plainError{http.StatusNotFound, "This does not exist", help}
+	case amqp.ConnectionForced, amqp.InternalError:
+		return &plainError{http.StatusServiceUnavailable, "A part of the cluster does not answer now", help}
+	}
+	return &plainError{http.StatusBadRequest, "The cluster refuses this", help}
 }
 
 // explainCode returns the message for a Kafka error code, or nil if it knows none.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -35,6 +36,9 @@ type exchangePage struct {
 	Exchange *operator.Exchange
 }
 
+// Internal says whether only other exchanges may publish to the exchange.
+func (p *exchangePage) Internal() bool { return slices.Contains(p.Exchange.Flags, "internal") }
+
 // bindingsPage shows a queue as clients of AMQP know it.
 type bindingsPage struct {
 	queueHead
@@ -66,21 +70,33 @@ func (v *visit) exchanges() error {
 	return nil
 }
 
-func (v *visit) describeExchange() error {
-	name := routing.Name{VHost: v.r.FormValue("vhost"), Name: v.r.FormValue("name")}
+// chosenExchange returns the exchange in the query, with the topology around it.
+func (v *visit) chosenExchange() (operator.Topology, *operator.Exchange, error) {
+	query := v.r.URL.Query()
+	name := routing.Name{VHost: cmp.Or(query.Get("vhost"), routing.DefaultVHost), Name: query.Get("name")}
 	topology, err := v.ops.TopologyAround(v.r.Context(), v.cluster.Queues, name)
 	if err != nil {
-		return err
+		return topology, nil, err
 	}
-	e := v.ops.WithTraffic(v.r.Context(), topology).DescribeExchange(name)
+	e := topology.DescribeExchange(name)
 	if e == nil {
-		return &plainError{
+		return topology, nil, &plainError{
 			http.StatusNotFound, "There is no " + safetext.Line(name.AsExchange()),
 			"It was deleted, or you may not describe it.",
 		}
 	}
+	return topology, e, nil
+}
+
+func (v *visit) describeExchange() error {
+	topology, e, err := v.chosenExchange()
+	if err != nil {
+		return err
+	}
+	name := routing.Name{VHost: e.VHost, Name: e.Name}
+	e = v.ops.WithTraffic(v.r.Context(), topology).DescribeExchange(name)
 	page := &exchangePage{v.bindingList(append(topology.BindingsToExchange(name), e.Bindings...)), e}
-	v.show(http.StatusOK, "exchange", "queues", "Exchange "+safetext.Line(e.Name), page)
+	v.show(http.StatusOK, "exchange", "queues", "Exchange "+exchangeLabel(e.Name), page)
 	return nil
 }
 

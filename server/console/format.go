@@ -3,9 +3,12 @@ package console
 import (
 	"encoding/json"
 	"fmt"
+	"html"
 	"html/template"
 	"math"
 	"reflect"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -44,10 +47,18 @@ func functions() template.FuncMap {
 			text, err := json.Marshal(value)
 			return string(text), err
 		},
-		"text":        safetext.Line,
-		"arguments":   operator.Arguments,
-		"exchangeURL": exchangeURL,
-		"title":       func(section string) string { return strings.ToUpper(section[:1]) + section[1:] },
+		"text":          safetext.Line,
+		"arguments":     operator.Arguments,
+		"exchangeURL":   exchangeURL,
+		"exchangeLabel": exchangeLabel,
+		"unbindURL":     unbindURL,
+		"name":          markName,
+		"names":         markNames,
+		"advice":        advice,
+		"remediesOnce":  remediesOnce,
+		"holder":        holder,
+		"sum":           func(a, b int) int { return a + b },
+		"title":         capital,
 		// sections are those of the navigation.
 		"sections": func() []string { return []string{"topics", "groups", "queues", "cluster", "connections", "users"} },
 	}
@@ -128,4 +139,42 @@ func ids(nodes []int32) string {
 		words[i] = strconv.Itoa(int(id))
 	}
 	return strings.Join(words, ", ")
+}
+
+// plainWord matches a text that begins with a word, and not with a path or a name.
+var plainWord = regexp.MustCompile(`^[a-z]+([ ;,:.]|$)`)
+
+// capital begins a text with a capital letter.
+func capital(text string) string {
+	if !plainWord.MatchString(text) || strings.HasPrefix(text, "balsa ") {
+		return text
+	}
+	return strings.ToUpper(text[:1]) + text[1:]
+}
+
+// remediesOnce leaves out a remedy that the next finding has too.
+func remediesOnce(findings []operator.Finding) []operator.Finding {
+	shown := slices.Clone(findings)
+	for i := 1; i < len(findings); i++ {
+		if findings[i].Remedy == findings[i-1].Remedy {
+			shown[i-1].Remedy = ""
+		}
+	}
+	return shown
+}
+
+var quotedCommand = regexp.MustCompile("`([^`]+)`")
+
+// advice writes a finding or a remedy of the commands as a sentence, with its commands as code.
+func advice(text string) template.HTML {
+	text = html.EscapeString(capital(strings.TrimSuffix(safetext.Line(text), ".")) + ".")
+	return template.HTML(quotedCommand.ReplaceAllString(text, "<code>$1</code>")) //nolint:gosec // it is escaped
+}
+
+// holder names the worker that holds a message, without the piece of its member id at the end.
+func holder(worker string) string {
+	if i := strings.LastIndex(worker, " ("); i > 0 && strings.HasSuffix(worker, ")") {
+		return worker[:i]
+	}
+	return worker
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"balsa/internal/client/operator"
-	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
 )
 
@@ -17,15 +16,9 @@ type group struct {
 
 	Lag     int64 // -1: it reads no partition, or the lag in one is unknown
 	History history
-	Mark    string // the name of its queue in AMQP, if that differs
 }
 
-func groupOf(g *operator.Group) group {
-	if len(g.Progress) == 0 || slices.ContainsFunc(g.Progress, func(p operator.Progress) bool { return p.Lag < 0 }) {
-		return group{Group: g, Lag: queueing.UnknownLag}
-	}
-	return group{Group: g, Lag: g.Lag()}
-}
+func groupOf(g *operator.Group) group { return group{Group: g, Lag: g.ExactLag()} }
 
 // URL returns the page of the group. Its name can have any characters.
 func (g group) URL() string { return "/groups?" + url.Values{"name": {g.Name}}.Encode() }
@@ -44,14 +37,9 @@ func (g group) Stopped() bool {
 // withHistory returns measured groups with their last hour.
 func (v *visit) withHistory(measured ...operator.Group) []group {
 	all, zone := make([]group, len(measured)), v.now().Location()
-	names := make([]string, len(measured))
-	for i := range measured {
-		names[i] = measured[i].Name
-	}
-	own := v.ops.QueueNames(v.r.Context(), names...)
 	for i, h := range v.ops.GroupHistory(v.r.Context(), measured...) {
 		all[i] = groupOf(&measured[i])
-		all[i].History, all[i].Mark = history{h, zone}, own.Mark(names[i])
+		all[i].History = history{h, zone}
 	}
 	return all
 }
@@ -75,9 +63,14 @@ func (v *visit) groups() error {
 		return err
 	}
 	page := &groupsPage{Find: typed(v.r.URL.Query(), "find"), Refresh: v.r.URL.RequestURI()}
+	names := make([]string, len(all))
+	for i := range all {
+		names[i] = all[i].Name
+	}
+	found := v.finder(page.Find, names)
 	all = slices.DeleteFunc(all, func(g operator.Group) bool {
 		// The page of a queue shows its dead letters.
-		return g.Type == operator.ShareGroup && strings.HasSuffix(g.Name, queue.DeadLetterSuffix) || !hasText(g.Name, page.Find)
+		return g.Type == operator.ShareGroup && strings.HasSuffix(g.Name, queue.DeadLetterSuffix) || !found(g.Name)
 	})
 	all, page.Pages = pageOf(all, v.r.URL)
 	topics, err := v.ops.Topics(ctx)

@@ -36,10 +36,11 @@ func (v *visit) nodePage() error {
 	}
 	page := &nodePage{Node: id, Find: typed(v.r.URL.Query(), "find")}
 	var all []placed
+	found := v.finder(page.Find, topicNames(topics))
 	for i := range topics {
 		t := &topics[i]
 		for j := range t.Partitions {
-			if p := &t.Partitions[j]; slices.Contains(p.Replicas, page.Node) && hasText(t.Name, page.Find) {
+			if p := &t.Partitions[j]; slices.Contains(p.Replicas, page.Node) && found(t.Name) {
 				all = append(all, placed{t.Name, p.Partition, p.Leader, p.Replicas, p.ISR})
 			}
 		}

@@ -9,6 +9,7 @@ import (
 // banner is the data for the template "banner", which is above every page but the login.
 type banner struct {
 	Problems  []string
+	Remedy    string // for the first problem
 	LoggedOut bool
 }
 
@@ -16,7 +17,8 @@ func (c *Console) bannerFor(caller access.Caller) *banner {
 	if c.config.Outage == nil {
 		return &banner{}
 	}
-	return &banner{Problems: c.config.Outage(caller).Problems()}
+	outage := c.config.Outage(caller)
+	return &banner{Problems: outage.Problems(), Remedy: outage.Remedy()}
 }
 
 // pollOutage answers an open page with the current banner. Nobody has asked for it, so it does not
@@ -30,5 +32,5 @@ func (c *Console) pollOutage(w http.ResponseWriter, r *http.Request) {
 	if ok {
 		b = c.bannerFor(caller)
 	}
-	c.execute(w, r, http.StatusOK, "frame", "banner", b)
+	c.execute(w, r, http.StatusOK, "frame", "banner", b, nil)
 }

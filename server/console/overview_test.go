@@ -38,7 +38,7 @@ func TestOutageBanner(t *testing.T) {
 	b.expectTexts("/outage", "!"+down)
 	b.post("/login", team)
 	for _, path := range []string{"/topics", "/new/topic", "/nowhere", "/outage"} {
-		b.expectTexts(path, down, "no leader for 4 partitions")
+		b.expectTexts(path, down, "no leader for 4 partitions", "Remedy: Start the nodes that are down")
 	}
 	outage, now = operator.Outage{}, now.Add(90*time.Minute)
 	if banner := b.get("/outage"); banner != "" || len(b.cookies) != 1 {

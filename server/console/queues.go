@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"balsa/internal/client/operator"
+	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
@@ -34,6 +35,15 @@ type queueStats struct {
 
 // Label returns the queue's own name, with its virtual host if that is not the default one.
 func (s queueStats) Label() string { return safetext.Line(s.names.Label(s.Queue)) }
+
+// Argument names the queue in a command that takes the names of AMQP.
+func (s queueStats) Argument() string {
+	name := s.names.Of(s.Queue)
+	if name.VHost == routing.DefaultVHost {
+		return safetext.Arguments(name.Name)
+	}
+	return safetext.Flag("--vhost", name.VHost) + " " + safetext.Arguments(name.Name)
+}
 
 // Oldest returns the age of the oldest message; negative: there is none.
 func (s queueStats) Oldest() time.Duration {

@@ -44,6 +44,7 @@ func startBothModes(t *testing.T) (usual, readOnly *browser) {
 	} {
 		usual.post(step[0], formOf(t, step[1]))
 	}
+	usual.post("/exchanges/bind?name=amq.topic", formOf(t, "destination=jobs&key=a"))
 	usual.commit("readers", "t", 0)
 	readOnly = &browser{T: t, console: web}
 	readOnly.post("/login", formOf(t, "user=root"))
@@ -111,7 +112,7 @@ func TestReadOnlyOffersNoChange(t *testing.T) {
 func TestReadOnlyRefusesEveryChange(t *testing.T) {
 	usual, b := startBothModes(t)
 	_, forms := usual.crawl()
-	if len(forms) < 25 {
+	if len(forms) < 25 || forms["/exchanges/publish"] == "" || forms["/exchanges/unbind"] == "" {
 		t.Errorf("the crawl has found only the forms %v", forms)
 	}
 	refuses := func(method, path string) {

@@ -41,7 +41,7 @@ func parseTemplates(readOnly bool) (pageTemplates, error) {
 	mode := template.FuncMap{"writable": func() bool { return !readOnly }}
 	shared, err := template.New("").Funcs(functions()).Funcs(mode).ParseFS(templateFiles,
 		"templates/frame.html", "templates/parts.html", "templates/topic.html", "templates/activity.html",
-		"templates/queue_parts.html", "templates/exchange_parts.html")
+		"templates/queue_parts.html", "templates/exchange_parts.html", "templates/cluster_parts.html")
 	if err != nil {
 		return nil, err
 	}
@@ -68,19 +68,21 @@ func (v *visit) show(status int, page, section, title string, data any) {
 		return
 	}
 	now := v.now()
-	f := &frame{Title: title, Section: section, Zone: now.Format("MST"), Data: data, Banner: v.bannerFor(v.caller)}
+	f := &frame{
+		Title: v.ownTitle(title), Section: section, Zone: now.Format("MST"), Data: data, Banner: v.bannerFor(v.caller),
+	}
 	if _, seconds := now.Zone(); v.r.Method == http.MethodGet {
 		f.Offset = strconv.Itoa(seconds / 60)
 	}
 	if v.config.Login != nil {
 		f.User = v.caller.Principal.Name
 	}
-	v.render(v.w, v.r, status, page, f)
+	v.execute(v.w, v.r, status, page, "frame", f, v.withOwnNames)
 }
 
 // render writes a whole page.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, page string, f *frame) {
-	c.execute(w, r, status, page, "frame", f)
+	c.execute(w, r, status, page, "frame", f, nil)
 }
 
 // answer shows a page, or only a part of it.
@@ -89,11 +91,14 @@ func (v *visit) answer(part, page, section, title string, data any) {
 	case part == "":
 		v.show(http.StatusOK, page, section, title, data)
 	case !v.loggedOut():
-		v.execute(v.w, v.r, http.StatusOK, page, part, data)
+		v.execute(v.w, v.r, http.StatusOK, page, part, data, v.withOwnNames)
 	}
 }
 
-func (c *Console) execute(w http.ResponseWriter, r *http.Request, status int, page, name string, data any) {
+// execute writes one template of a page. finish edits the result; it may be nil.
+func (c *Console) execute(
+	w http.ResponseWriter, r *http.Request, status int, page, name string, data any, finish func([]byte) []byte,
+) {
 	var out bytes.Buffer // an error must not come in the middle of a page
 	t, err := c.templates[page]()
 	if err == nil {
@@ -104,9 +109,13 @@ func (c *Console) execute(w http.ResponseWriter, r *http.Request, status int, pa
 		http.Error(w, "This page cannot be shown: the broker's log has the reason.", http.StatusInternalServerError)
 		return
 	}
+	body := out.Bytes()
+	if finish != nil {
+		body = finish(body)
+	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write(withPrefix(r, out.Bytes())) // the browser may be gone
+	_, _ = w.Write(withPrefix(r, body)) // the browser may be gone
 }
 
 // wantsPart says whether htmx asks only for the element with this id. The template of a part has

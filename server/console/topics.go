@@ -33,7 +33,9 @@ type topicSummary struct {
 
 // MarkLinks returns the marks. That of a queue or of its dead letters leads to the queue.
 func (s topicSummary) MarkLinks() (links []link) {
-	for _, word := range s.Marks.Words() {
+	marks := s.Marks
+	marks.AMQPQueue = "" // it stands in place of the topic's name
+	for _, word := range marks.Words() {
 		links = append(links, link{Text: safetext.Line(word)})
 	}
 	if d := s.Marks.DeadLetters; d != nil && len(d.Queues) == 1 && len(d.Groups) == 0 {
@@ -63,7 +65,8 @@ func (v *visit) topics() error {
 		return err
 	}
 	page := topicsPage{Find: typed(v.r.URL.Query(), "find")}
-	all = slices.DeleteFunc(all, func(t operator.Topic) bool { return t.Internal || !hasText(t.Name, page.Find) })
+	found := v.finder(page.Find, topicNames(all))
+	all = slices.DeleteFunc(all, func(t operator.Topic) bool { return t.Internal || !found(t.Name) })
 	all, page.Pages = pageOf(all, v.r.URL)
 	extents, err := v.ops.Extents(ctx, operator.Committed, all...)
 	if err != nil {

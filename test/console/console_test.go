@@ -27,6 +27,7 @@ func TestConsole(t *testing.T) {
 		t.Run(device.name, func(t *testing.T) {
 			c.letters(t)
 			w := open(t, c, device.width)
+			t.Run("start page", w.with(startPage))
 			t.Run("topics", w.with(topics))
 			t.Run("messages", w.with(messages))
 			t.Run("search", w.with(search))
@@ -36,6 +37,7 @@ func TestConsole(t *testing.T) {
 			t.Run("jobs", w.with(jobs))
 			t.Run("manage topics", w.with(manageTopics))
 			t.Run("manage queues", w.with(manageQueues))
+			t.Run("exchanges", w.with(exchanges))
 			t.Run("where", w.with(where))
 			t.Run("local time", w.with(localTime))
 			t.Run("strangers", w.with(strangers))
@@ -46,8 +48,14 @@ func TestConsole(t *testing.T) {
 	t.Run("a node is down", func(t *testing.T) { nodeDown(open(t, c, 1280)) })
 }
 
+func startPage(w *browser) {
+	w.visit("/", "The cluster is healthy", "4 nodes", "billing", "thumbnails", "Dead letters", "emails")
+	w.do(chromedp.WaitVisible(".chart canvas"))
+	w.picture("start")
+}
+
 func topics(w *browser) {
-	w.visit("/", "orders", "payments", "1,200")
+	w.visit("/topics", "orders", "payments", "1,200")
 	w.picture("topics")
 	var focused string
 	w.do(chromedp.Evaluate(`document.body.dispatchEvent(new KeyboardEvent("keydown", {key: "/", bubbles: true}))`, nil),
@@ -125,7 +133,7 @@ func search(w *browser) {
 func groups(w *browser) {
 	w.visit("/groups", "billing", "ledger", "not reading")
 	w.picture("groups")
-	w.visit("/groups?name=shipping", "Caught up", "1 member")
+	w.visit("/groups?name=shipping", "Trend", "1 member")
 	w.do(chromedp.WaitVisible(".chart canvas"))
 	w.picture("group")
 	w.visit("/groups/reset?name=billing")

@@ -28,6 +28,8 @@ func TestHistory(t *testing.T) {
 		w.visit("/groups", "billing")
 		w.do(chromedp.WaitVisible("#groups .bad"))
 		w.picture("history-groups")
+		w.visit("/", "billing", "stalled")
+		w.picture("history-start")
 		w.visit("/topics/orders")
 		w.press("Traffic")
 		w.do(chromedp.WaitVisible(".chart canvas"))

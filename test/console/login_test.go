@@ -55,7 +55,10 @@ func TestLogin(t *testing.T) {
 		enter(password)
 		w.shows("orders", "Configs") // the page that she asked for
 		w.do(chromedp.Navigate("https://"+c.console), chromedp.WaitReady("main"))
-		w.shows("orders", "Log out")
+		w.shows("No fault in the parts that you may see", "Log out")
+		w.picture("start-few-rights")
+		w.press("1 topic")
+		w.shows("orders")
 		if text := w.text(); strings.Contains(text, "salaries") {
 			t.Errorf("ann sees a topic that she may not describe:\n%s", text)
 		}

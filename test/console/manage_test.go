@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -185,9 +186,12 @@ func nodeDown(w *browser) {
 		command.Env = environment()
 		out, _ := command.Output() // it fails, because the cluster is unhealthy
 		w.visit("/cluster")
-		return json.Unmarshal(out, &status) == nil && len(status.Problems) > 1 && strings.Contains(w.text(), strings.Join(status.Problems, "\n"))
+		page := strings.ToLower(w.text())
+		lacks := func(problem string) bool { return !strings.Contains(page, strings.ToLower(problem)) }
+		return json.Unmarshal(out, &status) == nil && len(status.Problems) > 1 &&
+			!slices.ContainsFunc(status.Problems, lacks)
 	})
-	w.shows("3 of 4", "node 4 is down")
+	w.shows("3 of 4", "Node 4 is down", "Remedy: Start it")
 	w.picture("unhealthy")
 	w.visit("/connections", "The clients of node 4 are missing")
 	w.visit("/new/topic")

@@ -44,6 +44,9 @@ func startWithArchive(t *testing.T) (c *cluster, readOnly string, last *os.Proce
 
 func TestOverview(t *testing.T) {
 	c, readOnly, last := startWithArchive(t)
+	first := open(t, c, 1280)
+	first.visit("/", "There are no topics or queues yet")
+	first.picture("start-empty")
 	c.run("", "topic", "create", "clicks", "--archive-after", "1ms",
 		"-c", "segment.bytes=1MiB", "-c", "retention.ms=-1")
 	var clicks strings.Builder
@@ -55,13 +58,14 @@ func TestOverview(t *testing.T) {
 	c.run("", "topic", "create", "scratch", "-p", "3", "-r", "1")
 	c.run("", "queue", "create", "mails", "--group", "mails", "--group", "audit-1280", "--group", "audit-390")
 	c.run("", "queue", "send", "mails", "hello")
-	windows := []*browser{open(t, c, 1280), open(t, c, 390)}
+	windows := []*browser{first, open(t, c, 390)}
 	for _, w := range windows {
 		kindsOfTopics(w)
 		w.visit(fmt.Sprint("/groups/delete?name=audit-", w.width), "with 1 message?", "a group of queue mails")
 		w.picture("delete-group")
 		w.press("Delete the group")
 		w.hides(fmt.Sprint("audit-", w.width))
+		w.visit("/", "restores up to")
 		w.visit("/cluster", "Archive and backup", "Restores up to")
 		w.picture("archive")
 	}
@@ -76,9 +80,12 @@ func TestOverview(t *testing.T) {
 		w.picture("banner")
 		w.visit("/cluster", "Node 3 is down since", "16 of 16 internal partitions")
 		w.picture("outage")
+		w.visit("/", "The cluster is unhealthy", "2 of 3 nodes up", "Remedy: Start it")
+		w.picture("start-outage")
 	}
 	last.Signal(syscall.SIGCONT)
 	for _, w := range windows {
+		w.hides("The cluster is unhealthy")
 		w.hides("See the cluster")
 	}
 }

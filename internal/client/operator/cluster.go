@@ -3,8 +3,10 @@
 //
 //	groups.go, members.go, lag.go   list and describe groups, and measure their lag
 //	history.go, trend.go            the last hour of topics and groups, and the workers of queues
+//	flow.go, rate_sum.go            sum up the rates, backlogs and dead letters of a cluster
 //	reset.go                        move a group to other offsets
 //	health.go, probe.go             judge the health of the cluster
+//	findings.go, report.go          name faults and warnings, with their remedies
 //	tally.go, outage.go             count the partitions in trouble, and describe an outage
 //	archive.go, archived.go         judge the archive, and find the offsets that only it has
 //	layout.go, moves.go             plan and begin moves of replicas, such as a drain
@@ -14,6 +16,7 @@
 //	config_words.go                 order configs, and write their values for people
 //	offsets.go, loss.go             read offsets, and count the records that a deletion loses
 //	exchanges.go, exclusive.go      describe the topology of AMQP, and find exclusive queues
+//	bindings.go                     add and remove bindings
 //	users.go, acls.go, grant.go     manage users and their rights
 //
 // The package knows a cluster only by Kafka's requests. So it works with Apache Kafka too, and it

@@ -36,6 +36,14 @@ func (g *Group) Lag() (sum int64) {
 	return sum
 }
 
+// ExactLag is Lag, or queueing.UnknownLag if the group has no partition or one with an unknown lag.
+func (g *Group) ExactLag() int64 {
+	if len(g.Progress) == 0 || slices.ContainsFunc(g.Progress, func(p Progress) bool { return p.Lag < 0 }) {
+		return queueing.UnknownLag
+	}
+	return g.Lag()
+}
+
 // Measure adds members and progress to listed groups. topics is a result of Topics, or a part of
 // it: the lag in other topics stays unknown. A group that cannot be read gets an Err.
 func (c *Cluster) Measure(ctx context.Context, groups []Group, topics []Topic) error {

@@ -2,8 +2,10 @@ package status
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
+	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/raft"
 	"balsa/server/console"
@@ -26,7 +28,13 @@ func (n *Node) Clients() []console.Connection {
 		})
 	}
 	for _, c := range n.config.AMQP.Connections() {
-		listener := "AMQP, vhost " + safetext.Line(c.VHost)
+		listener := "AMQP, vhost " + safetext.Line(c.VHost) + ", " + human.Plural(int64(c.Channels), "channel")
+		if n := len(c.Consumers); n > 0 {
+			listener += ", " + human.Plural(int64(n), "consumer")
+		}
+		if c.Unacked > 0 {
+			listener += fmt.Sprintf(", %d unacknowledged", c.Unacked)
+		}
 		if c.Blocked {
 			listener += ", blocked"
 		}
