@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"runtime"
@@ -83,6 +84,9 @@ func (s *Server) openDataDir() error {
 		return fmt.Errorf("lock data directory %s: %w", dir, err)
 	}
 	s.storage.lock = lock
+	if err := s.liftDirectories(); err != nil {
+		return err
+	}
 	s.storage.disk = resources.NewDisk(dir, s.platform.DiskUsage, s.logger.With("node", s.config.NodeID))
 	s.storage.budget = throttle.NewDisk(s.storage.disk.RunsFull)
 	s.storage.fs = fs
@@ -98,6 +102,18 @@ func (s *Server) openDataDir() error {
 		return fmt.Errorf("create data directory: %w", err)
 	}
 	return nil
+}
+
+// liftDirectories prepares the directories that the node renames when it deletes them.
+func (s *Server) liftDirectories() error {
+	layered := s.platform.Layered
+	if layered == nil {
+		return nil
+	}
+	data, logs := s.config.DataDir, filepath.Join(s.config.DataDir, partition.LogsDir)
+	return errors.Join(
+		resources.Lift(s.platform.FS, data, func(name string) bool { return name == journal.Dir && layered(data) }),
+		resources.Lift(s.platform.FS, logs, func(string) bool { return layered(logs) }))
 }
 
 // syncConcurrency bounds the fsyncs under way. It is high enough for the file system to merge their

@@ -10,7 +10,7 @@ import (
 	"balsa/log/vfs"
 )
 
-// Platform is the disk and the network of one broker. Archive and Instance are optional.
+// Platform is the disk and the network of one broker. The fields from Archive on are optional.
 //
 // The terms, votes and metadata of Raft are not in FS, because bbolt maps their files into memory.
 // Neither are certificates and the logouts of the console.
@@ -25,6 +25,8 @@ type Platform struct {
 	// Instance identifies a directory within one boot of one machine. A copy of the directory has
 	// another instance. It returns "" if the system cannot tell.
 	Instance func(dir string) string
+	// Layered reports whether a directory is on overlayfs, as in a container without a volume.
+	Layered func(dir string) bool
 }
 
 // DiskUsage returns the size of dir's file system, and how many bytes can still be written there.
@@ -49,5 +51,6 @@ func OS() Platform {
 		Listen:    func(address string) (net.Listener, error) { return net.Listen("tcp", address) },
 		Dial:      new(net.Dialer).DialContext,
 		Instance:  instance,
+		Layered:   layered,
 	}
 }
