@@ -66,7 +66,7 @@ func (s *Server) openKafka() error {
 		Authorizer:    s.guard.authorizer,
 		Audit:         s.guard.audit,
 		Owners:        s.guard.owners,
-		Metadata:      s.leaders,
+		Metadata:      s.clientMetadata(),
 		Controller:    s.control,
 		Elections:     s.leaders.Elections,
 		Quorum:        s.leaders.Quorum,

@@ -13,6 +13,7 @@ import (
 	"balsa/server/acl"
 	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/internal/advertise"
 	"balsa/server/network"
 	"balsa/server/tlsfiles"
 )
@@ -22,6 +23,7 @@ type clientListener struct {
 	config.Listener
 	sockets  []net.Listener // at least one
 	security network.Security
+	guide    *advertise.Guide // nil: all clients are told Advertise, without a warning
 }
 
 // openListeners opens the sockets of all listeners, and reads their certificates.
@@ -47,6 +49,7 @@ func (s *Server) openListeners() error {
 		if opened.sockets, err = listen(s.platform, l.Address, s.logger); err != nil {
 			return fmt.Errorf("listen for Kafka clients: %w", err)
 		}
+		s.guide(opened)
 		s.frontEnds.listeners = append(s.frontEnds.listeners, opened)
 	}
 	s.warnOfStrangers()

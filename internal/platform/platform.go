@@ -5,6 +5,7 @@ package platform
 import (
 	"context"
 	"net"
+	"net/netip"
 
 	"balsa/internal/archive/store"
 	"balsa/log/vfs"
@@ -27,6 +28,12 @@ type Platform struct {
 	Instance func(dir string) string
 	// Layered reports whether a directory is on overlayfs, as in a container without a volume.
 	Layered func(dir string) bool
+	// Neighbour returns this machine's address on the subnet of a client. It returns false if the
+	// client is on no subnet of this machine, or is a gateway or the machine itself.
+	Neighbour func(client netip.Addr) (own netip.Addr, ok bool)
+	// UnknownAddress says that the broker runs in a container, and that no setting says how clients
+	// reach it. Its advertised address is only a guess then.
+	UnknownAddress bool
 }
 
 // DiskUsage returns the size of dir's file system, and how many bytes can still be written there.
@@ -52,5 +59,6 @@ func OS() Platform {
 		Dial:      new(net.Dialer).DialContext,
 		Instance:  instance,
 		Layered:   layered,
+		Neighbour: neighbour,
 	}
 }

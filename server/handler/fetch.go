@@ -294,7 +294,7 @@ func (f *fetching) fetchFrom(img *cluster.Image, p *sessionPartition, r *fetched
 // reply encodes the response and hands over the record slices.
 func (f *fetching) reply(r *Request) Reply {
 	resp := protocol.FetchResponse{Version: f.req.Version, SessionID: f.session.id}
-	who := leaders{broker: f.broker, listener: r.Caller.Listener}
+	who := leaders{broker: f.broker, origin: r.origin()}
 	var records []log.Slice
 	var failed []int16
 	for i := range f.results {

@@ -86,10 +86,10 @@ func isNotLeader(code int16) bool {
 
 // leaders collects the endpoints of the leaders that an answer names.
 type leaders struct {
-	broker   *Broker
-	listener string         // by which the client came
-	img      *cluster.Image // with the addresses for that listener; nil until find needs it
-	seen     []protocol.NodeEndpoint
+	broker *Broker
+	origin origin
+	img    *cluster.Image // with the addresses for that origin; nil until find needs it
+	seen   []protocol.NodeEndpoint
 }
 
 // find returns the current leader of a partition, and adds its endpoint to the answer; ok is false
@@ -97,7 +97,7 @@ type leaders struct {
 func (l *leaders) find(topic cluster.TopicID, partition int32) (id raft.NodeID, epoch int32, ok bool) {
 	current := l.broker.Metadata.Leader(topic, partition)
 	if l.img == nil {
-		l.img = l.broker.Metadata.Image().ForListener(l.listener)
+		l.img = l.broker.imageFrom(l.origin)
 	}
 	broker, known := l.img.Brokers[current.Leader]
 	if current.Leader == raft.NoNode || !known {

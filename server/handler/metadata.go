@@ -226,11 +226,6 @@ func (b *Broker) metadataPartition(img *cluster.Image, t *cluster.Topic, partiti
 	return mp
 }
 
-// imageFor returns the metadata with the addresses for the client of a request.
-func (b *Broker) imageFor(r *Request) *cluster.Image {
-	return b.Metadata.Image().ForListener(r.Caller.Listener)
-}
-
 // unconnectable returns the reason why a client cannot connect to the leader of a partition.
 func (b *Broker) unconnectable(leader raft.NodeID) *kerr.Error {
 	if b.connectable(b.Metadata.Image(), leader) {

@@ -78,7 +78,7 @@ func (b *Broker) startProduce(r *Request) *producing {
 	p := &producing{
 		broker: b, img: img, req: req, clientID: r.Caller.ClientID, rights: r.Rights, began: r.began, resp: newResponse[*kmsg.ProduceResponse](req),
 		deadline: time.Now().Add(produceWaitTime(req)), waiting: r.Waiting, election: electionWait{work: &r.work}, order: &r.session.order,
-		leaders: leaders{broker: b, listener: r.Caller.Listener},
+		leaders: leaders{broker: b, origin: r.origin()},
 	}
 	p.resp.Topics = make([]kmsg.ProduceResponseTopic, len(req.Topics))
 	refused := refuseProduce(req)

@@ -83,7 +83,7 @@ func (b *Broker) shareLockMillis(group string, asked time.Duration) int32 {
 // acknowledging holds the acknowledgements of one request, a ShareAcknowledge or a ShareFetch.
 type acknowledging struct {
 	broker        *Broker
-	listener      string // by which the client came
+	origin        origin
 	group, member string
 	rights        *access.Rights // to read the topics
 	renew         bool           // the request may renew locks
@@ -248,7 +248,8 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 		return nil, nil, err
 	}
 	a := &acknowledging{
-		broker: b, listener: r.Caller.Listener, group: *req.GroupID, member: *req.MemberID, rights: r.Rights, renew: req.IsRenewAck,
+		broker: b, origin: r.origin(), group: *req.GroupID, member: *req.MemberID, rights: r.Rights,
+		renew:    req.IsRenewAck,
 		election: &electionWait{work: &r.work},
 	}
 	var err error
@@ -304,7 +305,7 @@ func (a *acknowledging) readOperation(tags *kmsg.Tags) (err error) {
 
 // answer fills in the outcome of each partition.
 func (a *acknowledging) answer(resp *kmsg.ShareAcknowledgeResponse) {
-	who := leaders{broker: a.broker, listener: a.listener}
+	who := leaders{broker: a.broker, origin: a.origin}
 	topics := make(map[cluster.TopicID]int)
 	for i := range a.partitions {
 		p := &a.partitions[i]

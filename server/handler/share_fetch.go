@@ -104,7 +104,10 @@ func (b *Broker) beginShareFetch(r *Request) (*shareFetching, error) {
 	f := &shareFetching{
 		broker: b, request: r, req: req, work: &r.work, election: electionWait{work: &r.work}, group: *req.GroupID, member: *req.MemberID,
 	}
-	f.acks = acknowledging{broker: b, listener: r.Caller.Listener, group: f.group, member: f.member, rights: r.Rights, renew: req.IsRenewAck, election: &f.election}
+	f.acks = acknowledging{
+		broker: b, origin: r.origin(), group: f.group, member: f.member, rights: r.Rights,
+		renew: req.IsRenewAck, election: &f.election,
+	}
 	f.readPartitions()
 	f.overLimit = protocol.HasTag(&req.UnknownTags, protocol.TagWantOverLimit)
 	if n, ok := protocol.CountTag(&req.UnknownTags, protocol.TagKeyRecords); ok {

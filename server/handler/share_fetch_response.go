@@ -18,7 +18,7 @@ import (
 // client exceeds its quota with them. It must pause afterwards.
 func (f *shareFetching) reply(r *Request, throttle time.Duration) Reply {
 	resp := protocol.ShareFetchResponse{LockMillis: f.broker.shareLockMillis(f.group, f.lock)}
-	who := leaders{broker: f.broker, listener: r.Caller.Listener}
+	who := leaders{broker: f.broker, origin: r.origin()}
 	var records []log.Slice
 	var size int64
 	var failed []int16

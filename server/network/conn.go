@@ -44,7 +44,7 @@ type conn struct {
 	backlog  backlog
 	// encrypted says that the first bytes were those of TLS, which this listener does not speak.
 	encrypted bool
-	http      bool // likewise for HTTP
+	http      []byte // the first bytes, if they were those of HTTP
 
 	// ctx ends all work. waiting ends earlier, when the peer has closed or the connection drains:
 	// then long polls and waits for memory end, but received requests are still answered.
@@ -128,7 +128,9 @@ func (c *conn) serve() {
 	c.leave()
 	c.stopWriting()
 	c.session.Close()
-	c.logEnd(err)
+	if !c.answerHTTP() {
+		c.logEnd(err)
+	}
 	c.resetIfIsolated(err)
 	c.close()
 }

@@ -70,7 +70,7 @@ func (c *conn) logEnd(err error) {
 	switch {
 	case c.encrypted:
 		c.notice(slog.LevelWarn, speaksTLS)
-	case c.http:
+	case c.http != nil:
 		c.notice(slog.LevelInfo, speaksHTTP)
 	case errors.Is(err, handler.ErrNotAuthenticated):
 		c.notice(slog.LevelWarn, needsLogin, "reason", err)

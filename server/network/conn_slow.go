@@ -2,6 +2,7 @@ package network
 
 import (
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -101,7 +102,9 @@ func (c *conn) Read(p []byte) (int, error) {
 		n, err = c.readSocket(p)
 	}
 	if c.bytesIn.Add(int64(n)) == int64(n) && c.tls == nil {
-		c.encrypted, c.http = looksLikeTLS(p[:n]), looksLikeHTTP(p[:n])
+		if c.encrypted = looksLikeTLS(p[:n]); looksLikeHTTP(p[:n]) {
+			c.http = slices.Clone(p[:min(n, maxHTTPRequest)])
+		}
 	}
 	return n, err //nolint:wrapcheck // the frame reader wraps it
 }

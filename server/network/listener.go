@@ -185,6 +185,7 @@ func (l *Listener) ServeSecure(ln net.Listener, security Security) error {
 	if !l.track(ln) {
 		return ln.Close()
 	}
+	security.http, _ = ln.(httpAnswerer)
 	var pause time.Duration
 	refusing := ""
 	for {

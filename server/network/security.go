@@ -26,6 +26,8 @@ type Security struct {
 	Mechanisms []string // of SASL; nil: clients need not authenticate with it
 	// Protocol serves the connections, and authenticates their clients. Nil: they speak Kafka's.
 	Protocol func(*netio.Accepted)
+
+	http httpAnswerer // the socket, if it is one
 }
 
 // authenticates reports whether clients have to do something before they may send requests.

@@ -23,6 +23,7 @@ type Sources struct {
 	fromKafka  []string // variables of Kafka's image that are read
 	overridden []override
 	demands    []demand
+	guessed    bool // see GuessesAddress
 }
 
 // override names a variable of Kafka's image, and the place of the value that counts instead.
@@ -106,10 +107,14 @@ func (s *Sources) UseContainerDefaults() {
 		wildcard := err == nil && (host == "" || net.ParseIP(host).IsUnspecified())
 		if wildcard && advertised == "" && s.text("advertise") == "" {
 			defaults["advertise"] = GivenValue{net.JoinHostPort("localhost", port), place}
+			s.guessed = true
 		}
 	}
 	s.ranked = append(s.ranked, defaults) // last, so that they replace variables that are set but empty
 }
+
+// GuessesAddress reports whether UseContainerDefaults has chosen the advertised address.
+func (s *Sources) GuessesAddress() bool { return s.guessed }
 
 // Merge returns the configuration that the sources and the defaults make.
 func (s *Sources) Merge() (config.Config, error) {

@@ -1,0 +1,73 @@
+package server
+
+import (
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"balsa/server/config"
+	"balsa/server/handler"
+	"balsa/server/internal/advertise"
+	"balsa/server/internal/leadership"
+)
+
+// guide gives a listener a Guide if it advertises localhost, and other machines reach it.
+func (s *Server) guide(l *clientListener) {
+	e, err := l.endpoint()
+	loopback := strings.EqualFold(e.Host, "localhost") || net.ParseIP(e.Host).IsLoopback()
+	if err != nil || !loopback || l.isLocal() || s.platform.Neighbour == nil {
+		return
+	}
+	// A certificate would not name the other addresses, and a cluster needs those of all its nodes.
+	open := l.Protocol == config.Plaintext && !s.config.Authorize && !s.config.Secure
+	guessed := s.platform.UnknownAddress && open && !s.config.HasPeers()
+	l.guide = advertise.New(advertise.Config{
+		Listener: l.Name, Host: e.Host, Port: e.Port, Guessed: guessed,
+		Neighbour: s.platform.Neighbour, Ready: s.stage.ready, Logger: s.logger,
+	})
+	for i, socket := range l.sockets {
+		if guessed {
+			l.sockets[i] = guidedSocket{socket, l.guide}
+		}
+	}
+}
+
+// guidedSocket is a socket for Kafka clients that also answers the HTTP requests of a Guide.
+type guidedSocket struct {
+	net.Listener
+	guide *advertise.Guide
+}
+
+// AnswerHTTP is called by package network.
+func (g guidedSocket) AnswerHTTP(client netip.Addr, r *http.Request) (status int, text string, ok bool) {
+	return g.guide.Answer(client, r)
+}
+
+// guidedMetadata is the metadata of a node whose address depends on the client.
+type guidedMetadata struct {
+	*leadership.View
+	guides map[string]*advertise.Guide // by the names of listeners
+}
+
+// clientMetadata returns the metadata for the handlers of requests.
+func (s *Server) clientMetadata() handler.Metadata {
+	guides := map[string]*advertise.Guide{}
+	for _, l := range s.frontEnds.listeners {
+		if l.guide != nil {
+			guides[l.Name] = l.guide
+		}
+	}
+	if len(guides) == 0 {
+		return s.leaders
+	}
+	return guidedMetadata{s.leaders, guides}
+}
+
+// OwnAddress is called by package handler.
+func (m guidedMetadata) OwnAddress(listener string, client netip.Addr) (host string, port int32, ok bool) {
+	if guide := m.guides[listener]; guide != nil {
+		return guide.AddressFor(client)
+	}
+	return "", 0, false
+}
