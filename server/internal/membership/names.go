@@ -17,27 +17,31 @@ type names struct {
 	lookup func(ctx context.Context, host string) ([]string, error)
 	logger *slog.Logger
 
-	mu         sync.Mutex
-	unresolved map[string]bool // by the broker's address
+	mu sync.Mutex // guards failingSince
+	// failingSince is zero for the address of a broker that has resolved, or that was logged.
+	failingSince map[string]time.Time
 }
 
 func newNames(logger *slog.Logger) *names {
-	return &names{lookup: net.DefaultResolver.LookupHost, logger: logger, unresolved: map[string]bool{}}
+	return &names{lookup: net.DefaultResolver.LookupHost, logger: logger, failingSince: map[string]time.Time{}}
 }
 
-// dialed records the result of a connection attempt to another broker.
+// dialed records the result of a connection attempt to another broker. The name of a container or pod
+// resolves only while it runs. So a name is logged only if it has never resolved, and not at once.
 func (n *names) dialed(address string, err error) {
 	var dns *net.DNSError
 	failed := errors.As(err, &dns)
 	n.mu.Lock()
-	was := n.unresolved[address]
-	if failed {
-		n.unresolved[address] = true
-	} else {
-		delete(n.unresolved, address)
+	since, known := n.failingSince[address]
+	due := failed && !since.IsZero() && time.Since(since) >= nameCheckInterval
+	switch {
+	case !failed || due:
+		n.failingSince[address] = time.Time{}
+	case !known:
+		n.failingSince[address] = time.Now()
 	}
 	n.mu.Unlock()
-	if failed && !was {
+	if due {
 		n.logger.Error("the host name of another broker does not resolve: check --peers, and DNS on this machine",
 			"address", address, "err", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // A name that does not resolve is logged once, and once more when it resolves.
@@ -48,14 +49,26 @@ func levels(lines string) string {
 	return strings.Join(levels, " ")
 }
 
-func TestUnresolvedPeerIsLoggedOnce(t *testing.T) {
-	var out bytes.Buffer
-	n := newNames(slog.New(slog.NewTextHandler(&out, nil)))
+func TestOnlyAPeerThatNeverResolvesIsLogged(t *testing.T) {
 	unknown := &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host", Name: "node2", IsNotFound: true}}
-	for _, err := range []error{unknown, fmt.Errorf("again: %w", unknown), nil, errors.New("refused"), unknown} {
-		n.dialed("node2:9093", err)
-	}
-	if got := levels(out.String()); got != "ERROR ERROR" || !strings.Contains(out.String(), "node2:9093") {
-		t.Errorf("logged %s", out.String())
+	for name, test := range map[string]struct {
+		results []error
+		want    string
+	}{
+		"misspelt":     {[]error{unknown, fmt.Errorf("again: %w", unknown), unknown}, "ERROR"},
+		"starts later": {[]error{unknown, errors.New("refused")}, ""},
+		"stops":        {[]error{nil, unknown, unknown, unknown}, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var out bytes.Buffer
+			n := newNames(slog.New(slog.NewTextHandler(&out, nil)))
+			for _, err := range test.results {
+				n.dialed("node2:9093", err)
+				time.Sleep(nameCheckInterval)
+			}
+			if levels(out.String()) != test.want {
+				t.Errorf("%s: logged %s", name, out.String())
+			}
+		})
 	}
 }
