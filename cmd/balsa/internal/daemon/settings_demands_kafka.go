@@ -78,7 +78,13 @@ func (k *kafkaVariables) wantedListeners() (all []kafkaListener) {
 
 const protocolMapKey = "listener.security.protocol.map"
 
+// controllers returns the names of the controller's listeners. Some images have a file that names the
+// usual one, so their variables neither name it nor give it a protocol.
 func (k *kafkaVariables) controllers() []string {
+	const usual = "CONTROLLER"
+	if k.unread["controller.listener.names"] == "" && k.protocolOf(usual) == usual {
+		return []string{usual}
+	}
 	return strings.Fields(strings.ToUpper(strings.ReplaceAll(k.unread["controller.listener.names"], ",", " ")))
 }
 

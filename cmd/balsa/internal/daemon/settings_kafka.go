@@ -79,6 +79,15 @@ func parseKafkaVariables(environ []string, preferBitnami bool) *kafkaVariables {
 			k.add(name, value, preferBitnami)
 		}
 	}
+	for name, value := range givenVariables(environ) { // of Debezium's and Spotify's images
+		key := map[string]string{
+			"ADVERTISED_HOST_NAME": advertisedHostKey, "ADVERTISED_HOST": advertisedHostKey,
+			"ADVERTISED_PORT": advertisedPortKey,
+		}[name]
+		if key != "" && k.names[key] == "" {
+			k.unread[key], k.names[key] = value, name
+		}
+	}
 	return k
 }
 
@@ -121,13 +130,17 @@ func (s *Sources) addBrokerVariables(environ []string) error {
 		if strings.HasPrefix(name, "RABBITMQ_") {
 			s.ignored = append(s.ignored, name)
 		}
+		if name == "CREATE_TOPICS" || name == "SERVICES" { // of Debezium's image, and of LocalStack
+			s.ignored = append(s.ignored, name)
+		}
 		if p, ok := otherDemand(name, value); ok {
 			s.demands = append(s.demands, demand{name, p})
 		}
 	}
-	k := parseKafkaVariables(environ, true)
-	// Images differ in which of two variables they prefer, so the weaker one may ask for protection too.
-	s.demands = slices.Concat(s.demands, k.demands(), parseKafkaVariables(environ, false).demands())
+	k := parseKafkaVariables(environ, false)
+	// Bitnami's image prefers KAFKA_X for the common configs, and KAFKA_CFG_X for the others. So the
+	// weaker variable may ask for protection too.
+	s.demands = slices.Concat(s.demands, k.demands(), parseKafkaVariables(environ, true).demands())
 	if s.text("tls-client-auth") == "" {
 		s.demands = append(s.demands, k.bitnamisDefault()...)
 	}
@@ -146,7 +159,7 @@ func (s *Sources) addBrokerVariables(environ []string) error {
 	}
 	k.fitSizes(s)
 	for _, key := range slices.Sorted(maps.Keys(k.unread)) {
-		if own != "" && strings.Contains(key, "listener") {
+		if own != "" && (strings.Contains(key, "listener") || strings.HasPrefix(key, "advertised.")) {
 			s.overridden = append(s.overridden, override{k.variable(key), own})
 		} else {
 			s.ignored = append(s.ignored, k.variable(key))
@@ -190,14 +203,18 @@ func (k *kafkaVariables) checkAlone(hasPeers bool) error {
 	return nil
 }
 
-// fitSizes avoids two refusals that Kafka does not have. There the largest request bounds a message, and
-// no memory for requests has to be reserved.
+// fitSizes avoids three refusals that Kafka does not have. There the largest request bounds a message,
+// no memory for requests has to be reserved, and before version 4 a segment may be tiny.
 func (k *kafkaVariables) fitSizes(s *Sources) {
+	const leastSegment = 1 << 20
 	c := DefaultConfig()
-	for _, name := range []string{"max-request-bytes", "message-max-bytes"} {
+	for _, name := range []string{"max-request-bytes", "message-max-bytes", "log-segment-bytes"} {
 		if v, ok := k.settings[name]; ok {
 			_ = set(&c, name, v.Value) // Merge reports a mistake
 		}
+	}
+	if c.SegmentBytes > 0 && c.SegmentBytes < leastSegment {
+		k.settings["log-segment-bytes"] = GivenValue{strconv.Itoa(leastSegment), k.variable("log.segment.bytes")}
 	}
 	largest := strconv.Itoa(int(c.MaxRequestBytes))
 	if c.MaxMessageBytes > c.MaxRequestBytes && s.text("max-request-bytes") == "" {

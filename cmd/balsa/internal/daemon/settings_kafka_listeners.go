@@ -11,9 +11,35 @@ import (
 	"balsa/server/config"
 )
 
+// Before version 3, Kafka also took its address from these configs, unless advertised.listeners was set.
+const advertisedHostKey, advertisedPortKey = "advertised.host.name", "advertised.port"
+
+// readAddress turns the configs of Kafka's single address into settings.
+func (k *kafkaVariables) readAddress() {
+	port := "9092"
+	if k.unread["port"] != "" && k.unread[advertisedHostKey] != "" { // alone, KAFKA_PORT may be meant for clients
+		port = k.take("port")
+		k.settings["listen"] = GivenValue{":" + port, k.variable("port")}
+	}
+	if address, place := k.advertisedAddress(port); address != "" {
+		k.settings["advertise"] = GivenValue{address, place}
+	}
+}
+
+// advertisedAddress returns the address in advertisedHostKey and advertisedPortKey, or "".
+func (k *kafkaVariables) advertisedAddress(listensOn string) (address, place string) {
+	host, port := k.take(advertisedHostKey), k.take(advertisedPortKey)
+	if host == "" && port == "" {
+		return "", ""
+	}
+	place = cmp.Or(k.names[advertisedHostKey], k.names[advertisedPortKey])
+	return net.JoinHostPort(cmp.Or(host, "localhost"), cmp.Or(port, listensOn)), place
+}
+
 // readListeners turns Kafka's configs about listeners into settings.
 func (k *kafkaVariables) readListeners() error {
 	if k.unread["listeners"] == "" && k.unread["advertised.listeners"] == "" {
+		k.readAddress()
 		return nil
 	}
 	controllers := k.controllers()
@@ -26,6 +52,14 @@ func (k *kafkaVariables) readListeners() error {
 	place, advertisedPlace := k.variable("listeners"), k.variable("advertised.listeners")
 	if len(listeners) == 0 { // as in Kafka's image
 		listeners, place = onAllInterfaces(advertised), advertisedPlace
+		if len(listeners) == 1 && strings.HasPrefix(place, bitnamiPrefix) { // that image keeps Kafka's default
+			listeners[0].Address = ":9092"
+		}
+	}
+	if len(advertised) == 0 && len(listeners) == 1 {
+		if address, from := k.advertisedAddress(portOf(&listeners[0])); address != "" {
+			advertised, advertisedPlace = []config.Listener{{Name: listeners[0].Name, Address: address}}, from
+		}
 	}
 	for i := range listeners {
 		k.readOptions(&listeners[i])

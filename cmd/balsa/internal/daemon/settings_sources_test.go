@@ -67,6 +67,15 @@ func TestAddressesInTheImage(t *testing.T) {
 		"KAFKA_LISTENERS=PLAINTEXT://a:1 BALSA_LISTEN=":               "PLAINTEXT a:1 as a:1",
 		"KAFKA_LISTENERS=SASL_PLAINTEXT://a:1 KAFKA_PORT=tcp://a:123": "SASL_PLAINTEXT a:1 as a:1",
 
+		"KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://a:1":              "PLAINTEXT :9092 as a:1",
+		"KAFKA_ADVERTISED_HOST_NAME=a":                                "PLAINTEXT :9092 as a:9092",
+		"KAFKA_ADVERTISED_HOST_NAME=a KAFKA_PORT=1":                   "PLAINTEXT :1 as a:1",
+		"KAFKA_ADVERTISED_HOST_NAME=a BALSA_SECURE=true":              "SASL_SSL :9092 as a:9092",
+		"KAFKA_ADVERTISED_HOST_NAME=a KAFKA_LISTENERS=PLAINTEXT://:1": "PLAINTEXT :1 as a:1",
+		"KAFKA_LISTENERS=PLAINTEXT://a:1,CONTROLLER://a:2":            "PLAINTEXT a:1 as a:1",
+		"KAFKA_ADVERTISED_PORT=1":                                     "PLAINTEXT :9092 as localhost:1",
+		"ADVERTISED_HOST_NAME=a ADVERTISED_PORT=1":                    "PLAINTEXT :9092 as a:1",
+
 		"KAFKA_LISTENERS=raft://:3,in://:1,out://0.0.0.0:2 KAFKA_CONTROLLER_LISTENER_NAMES=raft " +
 			"KAFKA_ADVERTISED_LISTENERS=out://localhost:2,raft://a:3,in://a:1 " +
 			"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=raft:PLAINTEXT,in:PLAINTEXT,out:SASL_PLAINTEXT": "" +
@@ -110,10 +119,10 @@ func TestVariablesOfBitnamisImage(t *testing.T) {
 	}
 	for range 2 {
 		s := inImage(environ...)
-		if s.err != nil || s.listeners() != "PLAINTEXT :1 as a:1" || s.NumPartitions != 3 {
+		if s.err != nil || s.listeners() != "PLAINTEXT :1 as a:1" || s.NumPartitions != 4 {
 			t.Errorf("%s, %d partitions; %v", s.listeners(), s.NumPartitions, s.err)
 		}
-		for _, named := range []string{"KAFKA_CFG_NODE_ID", "KAFKA_CFG_NUM_PARTITIONS overrides"} {
+		for _, named := range []string{"KAFKA_CFG_NODE_ID", "KAFKA_NUM_PARTITIONS overrides"} {
 			if !strings.Contains(s.log, named) {
 				t.Errorf("no %s in\n%s", named, s.log)
 			}
@@ -123,6 +132,9 @@ func TestVariablesOfBitnamisImage(t *testing.T) {
 }
 
 func TestSizesThatKafkaAccepts(t *testing.T) {
+	if s := inImage("KAFKA_LOG_SEGMENT_BYTES=1024"); s.err != nil || s.SegmentBytes != 1<<20 {
+		t.Errorf("segments of %d bytes; %v", s.SegmentBytes, s.err)
+	}
 	const large = "KAFKA_MESSAGE_MAX_BYTES=1073741824"
 	if s := inImage(large); s.err != nil || s.MaxMessageBytes != s.MaxRequestBytes {
 		t.Errorf("messages of %d bytes; %v", s.MaxMessageBytes, s.err)
@@ -160,10 +172,31 @@ func TestOtherVariablesAreNamedOnceWithoutTheirValues(t *testing.T) {
 	for _, name := range names {
 		environ = append(environ, name+"=hunter2")
 	}
-	s := inImage(environ...)
+	const amqp = "BALSA_AMQP_LISTEN="
+	s := inImage(append(environ, amqp)...)
 	if !reflect.DeepEqual(s.Config, inImage().Config) || strings.Contains(s.log, "hunter2") ||
 		strings.Count(s.log, "\n") != 1 || !strings.Contains(s.log, strings.Join(names, " ")) {
 		t.Errorf("%v\n%s", s.err, s.log)
+	}
+}
+
+func TestIgnoredVariablesNameTheirReplacement(t *testing.T) {
+	for variable, want := range map[string]string{
+		"KAFKA_CREATE_TOPICS=a:1:1": "BALSA_TOPICS", "CREATE_TOPICS=a:1:1": "BALSA_TOPICS",
+		"RABBITMQ_DEFAULT_VHOST=a": "BALSA_AMQP_LISTEN", "SERVICES=sqs": "BALSA_SQS_LISTEN",
+	} {
+		if s := inImage(variable); !strings.Contains(s.log, want) {
+			t.Errorf("%s: %v\n%s", variable, s.err, s.log)
+		}
+	}
+}
+
+func TestSingleNodeNeedsNoProtectionOfKafkasController(t *testing.T) {
+	s := inImage("KAFKA_LISTENERS=PLAINTEXT://:1,RAFT://:2", "KAFKA_CONTROLLER_LISTENER_NAMES=RAFT",
+		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,RAFT:SASL_PLAINTEXT",
+		"KAFKA_SASL_ENABLED_MECHANISMS=PLAIN")
+	if s.err != nil {
+		t.Error(s.err)
 	}
 }
 

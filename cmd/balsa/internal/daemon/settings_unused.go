@@ -19,6 +19,7 @@ func (s *Sources) LogUnused(logger *slog.Logger, c *config.Config) {
 	if len(s.ignored) > 0 {
 		logger.Warn("ignored environment variables that are no settings", "names", names(s.ignored))
 	}
+	s.logReplacements(logger)
 	for _, o := range s.overridden {
 		logger.Warn("a setting has no effect", "from", o.variable, "reason", o.by+" overrides it")
 	}
@@ -35,6 +36,20 @@ func (s *Sources) LogUnused(logger *slog.Logger, c *config.Config) {
 		}
 		if reason := whyUnused(name, c); isGiven && reason != "" && !isDefault(name, c) {
 			logger.Warn("a setting has no effect", "setting", name, "from", strongest.place, "reason", reason)
+		}
+	}
+}
+
+// logReplacements names the settings that do the work of ignored variables, unless they are given.
+func (s *Sources) logReplacements(logger *slog.Logger) {
+	for _, r := range []struct{ part, setting, use string }{
+		{"CREATE_TOPICS", "topics", "BALSA_TOPICS='orders --partitions 3; payments'"},
+		{"RABBITMQ_", "amqp-listen", "BALSA_AMQP_LISTEN=:5672"},
+		{"SERVICES", "sqs-listen", "BALSA_SQS_LISTEN=:4566"},
+	} {
+		i := slices.IndexFunc(s.ignored, func(name string) bool { return strings.Contains(name, r.part) })
+		if _, given := s.given(r.setting); i >= 0 && !given {
+			logger.Warn("a variable of another image has a replacement", "name", s.ignored[i], "use", r.use)
 		}
 	}
 }
