@@ -10,21 +10,24 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/cmd/balsa/internal/daemon"
 )
 
 // clientConfigCmd prints the settings of a client library.
 type clientConfigCmd struct {
 	connect.Connection
-	Client string `arg:"" enum:"java,librdkafka,python,node,go" help:"java (also Kafka's own tools), librdkafka (also kcat), python (confluent-kafka), node (kafkajs) or go (franz-go)."`
+	Client string `arg:"" enum:"java,librdkafka,python,node,go,ca" help:"java (also Kafka's own tools), librdkafka (also kcat), python (confluent-kafka), node (kafkajs) or go (franz-go); ca prints only the CA certificate."`
 }
 
 // Help is shown below the flags.
 func (c *clientConfigCmd) Help() string {
-	return `The settings contain the password, and the cluster's CA certificate.
-They are tried before they are printed.
+	return `The settings contain the password, and are tried before they are printed.
+They also contain the cluster's CA certificate, except those for librdkafka, which name a file.
   balsa client-config java --as alice > client.properties
   kafka-topics.sh --bootstrap-server localhost:9092 --command-config client.properties --list
-  balsa client-config librdkafka --as alice > kcat.conf && kcat -F kcat.conf -L`
+  balsa client-config librdkafka --as alice > kcat.conf && kcat -F kcat.conf -L
+In the container image, that file is balsa-ca.pem in the client's working directory:
+  docker exec balsa balsa client-config ca > balsa-ca.pem`
 }
 
 // Run tries the connection, and prints how another client makes the same.
@@ -45,6 +48,10 @@ func (c *clientConfigCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := s.readCertificates(c); err != nil {
 		return err
 	}
+	if c.Client == "ca" && s.ca == "" {
+		return cli.Failf("clients need none without TLS, or if the system trusts the brokers' certificates",
+			"this connection uses no CA certificate of its own")
+	}
 	for _, setting := range s.properties() {
 		if c.Client == "librdkafka" && !fitsLibrdkafka(setting[1]) {
 			return cli.Failf("change it, or set it in the program: `balsa client-config python` shows how",
@@ -64,6 +71,9 @@ type clientSettings struct {
 	certFile, keyFile string
 }
 
+// exportedCA is the file to which the user of a container writes the output of `client-config ca`.
+const exportedCA = "balsa-ca.pem"
+
 func (s *clientSettings) readCertificates(c *clientConfigCmd) error {
 	p, err := c.ProfileInUse()
 	if err != nil {
@@ -82,6 +92,9 @@ func (s *clientSettings) readCertificates(c *clientConfigCmd) error {
 	s.keyFile = cmp.Or(c.KeyFile, p.File(p.KeyFile), s.certFile)
 	if s.ca != "" && c.Client == "librdkafka" { // takes only a file
 		s.caFile = c.CAFile
+		if daemon.InImage(os.Environ()) { // the client runs outside, and cannot read the container's files
+			s.caFile = exportedCA
+		}
 		if s.caFile == "" {
 			s.caFile = connect.CAFile(p.Path)
 			return os.WriteFile(s.caFile, []byte(s.ca), 0o644) //nolint:gosec // a certificate is no secret
@@ -103,6 +116,8 @@ func (s *clientSettings) protocol() string {
 
 func (s *clientSettings) text(client string) string {
 	switch client {
+	case "ca":
+		return strings.TrimSpace(s.ca) + "\n"
 	case "java":
 		return s.java()
 	case "librdkafka":
@@ -167,6 +182,9 @@ func (s *clientSettings) properties() [][2]string {
 
 func (s *clientSettings) librdkafka() string {
 	var b strings.Builder
+	if s.caFile == exportedCA {
+		b.WriteString("# Save the output of `balsa client-config ca` as " + exportedCA + ".\n")
+	}
 	for _, property := range s.properties() {
 		fmt.Fprintf(&b, "%s=%s\n", property[0], property[1])
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -35,6 +36,13 @@ func TestClientConfig(t *testing.T) {
 	}
 	if out := k.must("", "client-config", "java", "--as", "older"); !strings.Contains(out, "sasl.mechanism=SCRAM-SHA-256\n") {
 		t.Errorf("a user with only the older mechanism gets\n%s", out)
+	}
+	t.Setenv("BALSA_IN_IMAGE", "true")
+	if out := k.must("", "client-config", "librdkafka"); !strings.Contains(out, "\nssl.ca.location=balsa-ca.pem\n") {
+		t.Errorf("a client outside the container gets\n%s", out)
+	}
+	if want, _ := os.ReadFile(caFile); k.must("", "client-config", "ca") != string(want) {
+		t.Error("client-config ca prints another certificate")
 	}
 	t.Setenv("BALSA_PASSWORD", "wrong")
 	if out, stderr, code := k.balsa("", "client-config", "java", "--as", "bob"); code != cli.ExitFailed || out != "" {

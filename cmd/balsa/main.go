@@ -122,6 +122,7 @@ func run(ctx context.Context, args []string, std *cli.Streams) (code cli.ExitCod
 		daemon.WarnOfMisspeltVariables(guarded, os.Environ())
 		warnOfCapitalM(guarded, command, args)
 	}
+	useLocalServer(command)
 	if ctx, err = queuecmd.ResolveNames(ctx, command); err != nil {
 		return cli.Report(std.Err, err)
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"os"
 	"reflect"
 	"regexp"
 	"strings"
@@ -80,6 +81,10 @@ func usageError(err error) error {
 		if flag, _, _ = strings.Cut(flag, ","); kafkaHint(flag) != "" {
 			err, hint = errors.New("unknown flag "+flag), kafkaHint(flag)+"; "+hint
 		}
+	}
+	if hint == "see `balsa --help`" && daemon.InImage(os.Environ()) {
+		hint = "the image runs only balsa, and has no shell: remove another broker's command, " +
+			"see docs/containers.md#errors; `balsa --help` lists the commands"
 	}
 	if strings.HasPrefix(text, "unknown flag") && hint == "see `balsa --help`" {
 		hint = "flags follow the command, as in `balsa topic list --brokers localhost:9092`; " + hint

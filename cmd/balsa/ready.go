@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/connect"
 	"balsa/server/config"
 )
 
@@ -72,7 +73,7 @@ func (c *readyCmd) address() (string, error) {
 		return "", cli.Usagef("remove that setting: by default only the server's own machine reaches the port",
 			"admin-listen is %s, so the server has no port that says whether it is ready", listen)
 	}
-	address, ok := localAddress(listen)
+	address, ok := connect.LocalAddress(listen)
 	if !ok {
 		return "", cli.Usagef("for example --admin-listen localhost:9292", "--admin-listen %q is not host:port", listen)
 	}

@@ -22,6 +22,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/internal/archive/store"
+	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server"
@@ -60,7 +61,7 @@ type serverCmd struct {
 
 	Other kong.Plugins `embed:""` // the settings that few people change, see otherSettings
 
-	InContainer bool `help:"Unless settings name the addresses: listen on all interfaces, and advertise localhost."`
+	InContainer bool `help:"Unless settings name the addresses: listen on all interfaces, and tell each client an address that it reaches."`
 	PrintConfig bool `help:"Print all settings with their values as YAML and exit."`
 }
 
@@ -125,8 +126,11 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { daemon.TellSystemd(daemon.ServiceStops, logger) })()
+	machine := platform.OS()
+	machine.UnknownAddress = sources.GuessesAddress()
 	for {
-		if err := runOnce(ctx, std, cfg, initial, logger); !errors.Is(err, raft.ErrForgot) || ctx.Err() != nil {
+		err := runOnce(ctx, std, machine, cfg, initial, logger)
+		if !errors.Is(err, raft.ErrForgot) || ctx.Err() != nil {
 			return err
 		}
 		logger.Warn("starting again as a joiner: the other nodes will rebuild this one", "data-dir", cfg.DataDir)
@@ -134,11 +138,12 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 }
 
 // runOnce runs one server until it ends.
-func runOnce(ctx context.Context, std *cli.Streams, cfg config.Config, initial *initialConfig, logger *slog.Logger,
+func runOnce(ctx context.Context, std *cli.Streams, machine platform.Platform, cfg config.Config,
+	initial *initialConfig, logger *slog.Logger,
 ) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	srv, err := server.New(cfg, logger)
+	srv, err := server.NewOn(machine, cfg, logger)
 	if err != nil {
 		return startError(cfg, err)
 	}
@@ -296,6 +301,7 @@ func startError(cfg config.Config, err error) error {
 	pathError, _ := errors.AsType[*fs.PathError](err)
 	foreign := pathError != nil && pathError.Op == "open" && !strings.HasPrefix(filepath.Clean(pathError.Path), filepath.Clean(cfg.DataDir))
 	_, listens := errors.AsType[*net.OpError](err)
+	_, unresolved := errors.AsType[*net.DNSError](err)
 	switch {
 	case errors.Is(err, server.ErrNoAuthority):
 		hint = joinHint
@@ -304,14 +310,20 @@ func startError(cfg config.Config, err error) error {
 	case errors.Is(err, syscall.EADDRINUSE):
 		hint = "another process listens there, maybe another balsa; choose another address with " +
 			"--listen, --peer-listen, --sqs-listen, --amqp-listen, --amqp-management-listen or --admin-listen"
+	case listens && unresolved && daemon.InImage(os.Environ()):
+		hint = "a listener's host must be a name of this container; without a host, as in :9092, it has all addresses"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		hint = "this machine does not have that address; use --listen 0.0.0.0:PORT with --advertise HOST:PORT"
+	case foreign && errors.Is(err, os.ErrPermission) && daemon.InImage(os.Environ()):
+		hint = fmt.Sprintf("the server runs as user %d, who must be able to read %s", os.Getuid(), pathError.Path)
 	case foreign && (errors.Is(err, os.ErrPermission) || errors.Is(err, os.ErrNotExist)):
 		hint = "check " + pathError.Path + ", which a setting names; a path begins at the directory in which the server starts"
 	case listens && errors.Is(err, os.ErrPermission):
 		hint = "a port below 1024 needs the right CAP_NET_BIND_SERVICE; choose a higher one"
 	case errors.Is(err, os.ErrPermission):
-		hint = "check the permissions of " + cfg.DataDir + ", or choose another directory with --data-dir"
+		hint = ownerHint(cfg.DataDir)
+	case errors.Is(err, syscall.EROFS):
+		hint = cfg.DataDir + " is read-only: mount a writable volume there, or choose another directory with --data-dir"
 	case errors.Is(err, syscall.ENOSPC):
 		hint = "the disk of " + cfg.DataDir + " is full"
 	case errors.Is(err, vfs.ErrLocked):
@@ -320,4 +332,14 @@ func startError(cfg config.Config, err error) error {
 		hint = "choose another directory with --data-dir"
 	}
 	return cli.Failf(hint, "%w", err)
+}
+
+// ownerHint is the remedy for a data directory that the server may not write to.
+func ownerHint(dataDir string) string {
+	if daemon.InImage(os.Environ()) {
+		return fmt.Sprintf("the server runs as user %d: on the host, run `chown -R %[1]d FOLDER` "+
+			"for the folder that is mounted at %s, or mount a new volume", os.Getuid(), dataDir)
+	}
+	return fmt.Sprintf("check the permissions of %s, which user %d must own, "+
+		"or choose another directory with --data-dir", dataDir, os.Getuid())
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"cmp"
-	"net"
 	"os"
 	"path"
 	"slices"
@@ -61,11 +59,13 @@ func localConfig(line []string) (config.Config, error) {
 	return sources.Merge()
 }
 
-// localAddress returns the address at which this machine reaches one of its listeners.
-func localAddress(listen string) (address string, ok bool) {
-	host, port, err := net.SplitHostPort(listen)
-	if net.ParseIP(host).IsUnspecified() {
-		host = ""
+// useLocalServer points a client command in the image at the server of its container. Without such
+// a server, the command keeps its defaults.
+func useLocalServer(command *kong.Context) {
+	client, ok := command.Selected().Target.Addr().Interface().(interface{ UseLocalServer(*config.Config) })
+	if line := containerCommand(); ok && line != nil {
+		if server, err := localConfig(line); err == nil {
+			client.UseLocalServer(&server)
+		}
 	}
-	return net.JoinHostPort(cmp.Or(host, "localhost"), port), err == nil
 }

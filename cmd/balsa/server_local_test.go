@@ -1,8 +1,14 @@
 package main
 
 import (
+	"fmt"
+	"io/fs"
+	"os"
 	"strings"
 	"testing"
+
+	"balsa/cmd/balsa/internal/cli"
+	"balsa/server/config"
 )
 
 func TestLocalConfigReadsTheContainersCommand(t *testing.T) {
@@ -19,5 +25,15 @@ func TestLocalConfigReadsTheContainersCommand(t *testing.T) {
 		if got := cfg.AdminListen + " " + cfg.Listen; err != nil || got != want {
 			t.Errorf("%s: %q, want %q; %v", line, got, want, err)
 		}
+	}
+}
+
+func TestHintsInTheImage(t *testing.T) {
+	t.Setenv("BALSA_IN_IMAGE", "true")
+	try(t, "", "sh", "-c", "start.sh").exits(cli.ExitUsage, "has no shell")
+	denied := &fs.PathError{Op: "open", Path: "/var/lib/balsa/lock", Err: fs.ErrPermission}
+	hint, _ := cli.Explain(startError(config.Config{DataDir: "/var/lib/balsa"}, denied))
+	if !strings.Contains(hint, fmt.Sprint("chown -R ", os.Getuid())) {
+		t.Error(hint)
 	}
 }

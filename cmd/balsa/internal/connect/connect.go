@@ -33,6 +33,8 @@ type Connection struct {
 	Observer bool `kong:"-"`
 	// OnlyRecords says that the command reads or writes partitions, which may work on an isolated node.
 	OnlyRecords bool `kong:"-"`
+
+	localBroker string `kong:"-"` // see UseLocalServer; empty: defaultBroker
 }
 
 // The client gives up a connection if an answer is later than --timeout, within these limits. Beyond

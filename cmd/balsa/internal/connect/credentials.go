@@ -101,7 +101,7 @@ func (c *Connection) findIdentity() (*Identity, error) {
 		id.Brokers = p.Brokers
 	}
 	if len(id.Brokers) == 0 {
-		id.Brokers = []string{defaultBroker}
+		id.Brokers = []string{cmp.Or(c.localBroker, defaultBroker)}
 	}
 	if id.TLS, err = c.TLSConfig(p); err != nil {
 		return nil, err
