@@ -50,6 +50,7 @@ BENCH    ?= --records 1000000 --size 1024 --partitions 12
 .DEFAULT_GOAL := build
 .PHONY: build install uninstall packages packages-test chart kubernetes compat run test e2e long race lint modules golangci vuln
 .PHONY: fmt bench compose cluster demo fuzz clients sqs amqp rabbitmq console kgo suites eos queue hurt archive archive-speed
+.PHONY: compose-prepare testcontainers
 .PHONY: programs schemas examples crash large sim planted race-all ci clean help
 
 build: ## build bin/balsa (set CGO_ENABLED=0 for a static binary, as in the packages)
@@ -75,9 +76,18 @@ kubernetes: $(filter $(CURDIR)/.bin/%,$(HELM)) ## install the chart and image of
 $(CURDIR)/.bin/helm-$(HELM_VERSION)/bin/helm:
 	micromamba create -qy -p $(CURDIR)/.bin/helm-$(HELM_VERSION) -c conda-forge kubernetes-helm=$(HELM_VERSION)
 
-compose: ## run the Compose files with the unpacked image, in network namespaces (needs root, kcat, pika and boto3)
-	CGO_ENABLED=0 $(MAKE) build
-	$(SUITE) -timeout $(TIMEOUT) -tags compose -exec 'unshare --net --mount' -run Compose ./deploy/image
+# After this target, the next two need no network.
+compose-prepare: ## download the libraries of make compose and make testcontainers (needs Python and Maven)
+	go mod download
+	go -C examples/testcontainers/go mod download
+	test/examples/venv.sh testcontainers examples/testcontainers/python/requirements.txt
+	mvn -q -B -f examples/testcontainers/java/pom.xml test -Dgroups=nothing
+
+compose: ## run the Compose files with real clients (needs Docker with Compose, Python, and their ports free)
+	$(SUITE) -timeout $(TIMEOUT) -tags compose -run Compose ./deploy/image
+
+testcontainers: ## start the image with Testcontainers for Go, Java and Python (needs Docker, Python and Maven)
+	$(SUITE) -timeout $(TIMEOUT) -tags compose -run Testcontainers ./deploy/image
 
 packages-test: ## install each package in a throwaway copy of this machine and use it (needs root)
 	deploy/test.sh
@@ -127,12 +137,13 @@ lint: golangci ## check the Go code, the shell scripts and the examples (needs m
 	test/examples/lint.sh
 
 modules: ## check the modules with dependencies of their own: drivers for Chromium, NATS and RabbitMQ, and sarama
-	for module in test/clients/sarama test/amqp/clients/go test/bench/queue test/console test/embedding examples; do (cd $$module && go vet ./...) || exit 1; done
+	for module in test/clients/sarama test/amqp/clients/go test/bench/queue test/console test/embedding examples examples/testcontainers/go; do (cd $$module && go vet ./...) || exit 1; done
 	cd test/bench/queue && go test ./...
 
 golangci: $(filter $(CURDIR)/.bin/%,$(GOLANGCI)) ## run vet, staticcheck and the other linters of .golangci.yml
 	$(GOLANGCI) run $(PACKAGES)
 	cd examples && $(GOLANGCI) run ./...
+	cd examples/testcontainers/go && $(GOLANGCI) run ./...
 
 $(CURDIR)/.bin/golangci-lint-$(GOLANGCI_VERSION)/bin/golangci-lint:
 	micromamba create -qy -p $(CURDIR)/.bin/golangci-lint-$(GOLANGCI_VERSION) -c conda-forge golangci-lint=$(GOLANGCI_VERSION)

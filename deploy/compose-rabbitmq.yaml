@@ -6,24 +6,15 @@ services:
   rabbitmq:
     image: ${BALSA_IMAGE:-balsa:latest}
     ports: ["127.0.0.1:5672:5672", "127.0.0.1:15672:15672", "127.0.0.1:9292:9292"]
-    volumes: ["rabbitmq:/var/lib/balsa"]
-    configs: [definitions.json]
+    volumes:
+      - rabbitmq:/var/lib/balsa
+      - ./compose-rabbitmq.json:/definitions.json:ro # in the format that RabbitMQ exports
     environment:
       BALSA_AMQP_LISTEN: ":5672"
       BALSA_AMQP_MANAGEMENT_LISTEN: ":15672"
       BALSA_AMQP_DEFINITIONS: /definitions.json
       BALSA_ADMIN_LISTEN: ":9292"
     healthcheck: {test: [CMD, balsa, ready], interval: 2s, start_period: 1m}
-
-configs:
-  definitions.json: # for a file that RabbitMQ has exported, write `file: ./definitions.json`
-    content: |
-      {
-        "exchanges": [{"vhost": "/", "name": "shop", "type": "topic", "durable": true}],
-        "queues": [{"vhost": "/", "name": "invoices", "durable": true}],
-        "bindings": [{"vhost": "/", "source": "shop", "routing_key": "order.*",
-                      "destination": "invoices", "destination_type": "queue"}]
-      }
 
 volumes:
   rabbitmq:

@@ -6,7 +6,7 @@ set -euo pipefail
 mkdir -p "$1/examples"
 folder=$(cd "$1" && pwd)
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-git ls-files -z README.md CONTRIBUTING.md docs examples deploy/monitoring 'deploy/compose*.yaml' |
+git ls-files -z README.md CONTRIBUTING.md docs examples deploy/monitoring 'deploy/compose*' |
 	xargs -0 cp --parents -t "$folder"
 cd "$folder"
 # shellcheck disable=SC2016 # the dollar signs are those of the pages

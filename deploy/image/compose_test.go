@@ -3,71 +3,167 @@
 package main
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"balsa/test/harness"
 )
 
-// fromBothSides runs a script on the host, and in another container. Its argument is the address to use.
-func (p *project) fromBothSides(script, onHost, inContainer, want string) {
-	p.t.Helper()
-	if got := p.sh(script, onHost); got != want {
-		p.t.Errorf("on the host: %q, want %q", got, want)
-	}
-	if got := p.shInContainer(script, inContainer); got != want {
-		p.t.Errorf("in another container: %q, want %q", got, want)
-	}
-}
-
-// checkConsole requires that a page of the console names something.
-func (p *project) checkConsole(page, want string) {
-	p.t.Helper()
-	if got := p.sh("curl -fsS --noproxy '*' http://localhost:9292$1", page); !strings.Contains(got, want) {
-		p.t.Errorf("the console's %s lacks %s:\n%s", page, want, got)
-	}
-}
-
-func python(program string) string { return "python3 -W ignore - $1 <<'END'\n" + program + "\nEND" }
+const console = "http://localhost:9292"
 
 func TestComposeInPlaceOfKafka(t *testing.T) {
 	p := up(t, "../compose-kafka.yaml")
-	p.checkConsole("/topics", "customers")
-	p.fromBothSides(`echo paid | kcat -P -b $1 -t orders -p 2 && kcat -C -b $1 -t orders -p 2 -o -1 -c 1`,
-		"localhost:9092", "kafka:19092", "paid")
+	checkPage(t, console+"/topics", "customers")
+	p.fromHost("kafka", "localhost:9092")
+	p.fromContainer("kafka", "kafka:19092")
+	p.checkRecords("kafka", 6)
+	p.stop()
 }
 
 func TestComposeInPlaceOfRabbitMQ(t *testing.T) {
 	p := up(t, "../compose-rabbitmq.yaml")
-	p.checkConsole("/queues", "invoices")
-	p.fromBothSides(python(`import pika, sys
-channel = pika.BlockingConnection(pika.URLParameters('amqp://app:secret@' + sys.argv[1])).channel()
-channel.confirm_delivery()
-channel.basic_publish('shop', 'order.paid', 'paid', mandatory=True)
-channel.queue_declare('invoices', durable=True)
-print(channel.basic_get('invoices', auto_ack=True)[2].decode())`), "localhost", "rabbitmq", "paid")
-	p.fromBothSides(`curl -fsS --noproxy '*' -u guest:guest http://$1:15672/api/queues | grep -o invoices | head -n 1`,
-		"localhost", "rabbitmq", "invoices")
+	checkPage(t, console+"/queues", "invoices")
+	checkPage(t, "http://guest:guest@localhost:15672/api/queues", "invoices")
+	p.fromHost("amqp", "localhost")
+	p.fromContainer("amqp", "rabbitmq")
+	p.balsa("rabbitmq", "queue describe invoices")
+	p.stop()
 }
 
 func TestComposeInPlaceOfSQS(t *testing.T) {
 	p := up(t, "../compose-sqs.yaml")
-	p.checkConsole("/queues", "orders.fifo")
-	p.fromBothSides(python(`import boto3, botocore.config, sys
-endpoint = 'http://%s:9324' % sys.argv[1]
-sqs = boto3.client('sqs', 'eu-west-1', endpoint_url=endpoint, aws_access_key_id='any', aws_secret_access_key='any',
-                   config=botocore.config.Config(proxies={}))
-for name, fifo in ('jobs', {}), ('orders.fifo', {'MessageGroupId': 'a', 'MessageDeduplicationId': sys.argv[1]}):
-    url = sqs.get_queue_url(QueueName=name)['QueueUrl']
-    sqs.send_message(QueueUrl=url, MessageBody='paid', **fifo)
-    message, = sqs.receive_message(QueueUrl=url, WaitTimeSeconds=20)['Messages']
-    sqs.delete_message(QueueUrl=url, ReceiptHandle=message['ReceiptHandle'])
-    print(message['Body'], url.startswith(endpoint))`), "localhost", "sqs", "paid True\npaid True")
+	checkPage(t, console+"/queues", "orders.fifo")
+	p.fromHost("sqs", "localhost:9324")
+	p.fromContainer("sqs", "sqs:9324")
+	p.balsa("sqs", "queue describe jobs")
+	p.stop()
 }
 
 func TestComposeOfThreeNodes(t *testing.T) {
 	p := up(t, "../compose.yaml")
-	p.sh(`"$BALSA_BINARY" cluster status --wait 50s && "$BALSA_BINARY" topic create orders --partitions 3`)
-	p.checkConsole("/topics", "orders")
-	p.fromBothSides(`for p in 0 1 2; do
-		echo paid | kcat -P -b $1 -t orders -p $p && kcat -C -b $1 -t orders -p $p -o -1 -c 1
-	done`, "localhost:9092", "balsa-1:19092", "paid\npaid\npaid")
+	p.balsa("balsa-1", "cluster status --nodes 3 --wait 1m")
+	p.balsa("balsa-2", "topic create orders --partitions 3")
+	checkPage(t, console+"/topics", "orders")
+	p.fromHost("kafka", "localhost:9092")
+	p.fromContainer("kafka", "balsa-1:19092")
+	for _, service := range []string{"balsa-1", "balsa-2", "balsa-3"} {
+		p.balsa(service, "cluster status --wait 1m")
+		p.checkRecords(service, 6)
+	}
+	p.stop()
+}
+
+// checkRecords reads the topic orders with the command in a service's container.
+func (p *project) checkRecords(service string, want int) {
+	p.t.Helper()
+	if got := len(strings.Fields(p.balsa(service, "consume orders --exit"))); got != want {
+		p.t.Errorf("%s reads %d records, want %d", service, got, want)
+	}
+}
+
+func freePort(t *testing.T) string {
+	t.Helper()
+	ports, err := harness.FreePorts(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprint(ports[0])
+}
+
+const orders = "BALSA_TOPICS: orders --partitions 3"
+
+// Each case has the keys of a service, and the address that other containers use, if any. PORT is a
+// port of the host.
+func TestComposeWithOtherSettings(t *testing.T) {
+	const published = "ports: ['127.0.0.1:PORT:9092'], "
+	for name, test := range map[string]struct{ keys, inNetwork string }{
+		"no address": {"environment: {" + orders + "}", "kafka:9092"},
+		"another user and a read-only root": {
+			"user: '1234:1234', read_only: true, cap_drop: [ALL], environment: {" + orders + "}", "kafka:9092",
+		},
+		"flags": {
+			"init: true, environment: {" + orders + "}, " +
+				"command: 'server --listen :1234 --advertise kafka:1234 --admin-listen localhost:8080'", "kafka:1234",
+		},
+		"Bitnami": {
+			published + "environment: {KAFKA_CFG_ADVERTISED_LISTENERS: 'PLAINTEXT://localhost:PORT', " +
+				orders + "}", "",
+		},
+		"wurstmeister": {
+			published + "environment: {KAFKA_ADVERTISED_HOST_NAME: 127.0.0.1, KAFKA_ADVERTISED_PORT: PORT, " +
+				orders + "}", "",
+		},
+		"Confluent": {
+			published + "environment: {KAFKA_LISTENERS: 'IN://kafka:29092,OUT://0.0.0.0:9092', " +
+				"KAFKA_ADVERTISED_LISTENERS: 'IN://kafka:29092,OUT://localhost:PORT', " +
+				"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'IN:PLAINTEXT,OUT:PLAINTEXT', " + orders + "}", "kafka:29092",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			port, records := freePort(t), 0
+			p := upWith(t, strings.NewReplacer(":PORT", ":"+port, " PORT", " "+port).Replace(test.keys))
+			if strings.HasPrefix(test.keys, published) {
+				p.fromHost("kafka", "localhost:"+port)
+				records += 3
+			}
+			if test.inNetwork != "" {
+				p.fromContainer("kafka", test.inNetwork)
+				records += 3
+			}
+			p.checkRecords("kafka", records)
+			p.stop()
+		})
+	}
+}
+
+func TestComposeWithoutAnAddressServesHostAndContainers(t *testing.T) {
+	p := upWith(t, "ports: ['127.0.0.1:9092:9092'], environment: {"+orders+"}")
+	p.fromHost("kafka", "localhost:9092")
+	p.fromContainer("kafka", "kafka:9092")
+	p.checkRecords("kafka", 6)
+	p.stop()
+}
+
+func TestComposeWithAClientOutsideASecureNode(t *testing.T) {
+	port := freePort(t)
+	p := upWith(t, fmt.Sprintf("ports: ['127.0.0.1:%s:9092'], "+
+		"environment: {BALSA_SECURE: 'true', BALSA_ADVERTISE: 'localhost:%[1]s', %s}", port, orders))
+	dir := t.TempDir()
+	for file, client := range map[string]string{"kcat.conf": "librdkafka", "balsa-ca.pem": "ca"} {
+		text := p.balsa("kafka", "client-config "+client)
+		if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.fromHost("kafka", "", filepath.Join(dir, "kcat.conf"))
+	p.checkRecords("kafka", 3)
+}
+
+// The data directory is outside the image's volume, so `docker commit` puts it into a layer.
+func TestComposeWithDataInTheImage(t *testing.T) {
+	const keys = "environment: {BALSA_DATA_DIR: /tmp/data}"
+	p := upWith(t, keys)
+	p.balsa("kafka", "topic create orders --partitions 3")
+	p.balsa("kafka", "topic create many --partitions 16")
+	p.fromContainer("kafka", "kafka:9092")
+	p.balsa("kafka", "bench produce --topic many --records 2000 --rate 2000") // so that there is a journal
+	p.compose("kill")
+	prepared := prefix + "prepared"
+	docker(t, "commit", p.compose("ps", "--all", "--quiet"), prepared)
+	t.Cleanup(func() { docker(t, "rmi", prepared) })
+	file := composeFile(t, keys)
+	text, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, []byte(strings.ReplaceAll(string(text), balsaImage, prepared)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	p = up(t, file)
+	p.checkRecords("kafka", 3)
+	p.balsa("kafka", "topic delete orders many --yes")
+	p.stop()
 }

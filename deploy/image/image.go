@@ -3,6 +3,7 @@ package main
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -17,11 +18,13 @@ import (
 // user runs the server. Kubernetes wants a number to see that it is not root.
 const user = 65532
 
-// dataDir is a directory of that user, and so is a new volume that an engine mounts there.
+// dataDir is a directory of that user, and so is a new volume that an engine mounts there. Every user
+// may create files in it, so that `docker run --user` works. The server's files are private.
 const dataDir = "/var/lib/balsa"
 
 // image describes an image for one architecture.
 type image struct {
+	namespace       string // precedes the name balsa; may be empty
 	arch            string // as Go calls it
 	version, commit string
 	created         time.Time
@@ -80,11 +83,13 @@ func (i *image) write(w io.Writer, balsa []byte) error {
 	manifestBlob.Platform = &platform{i.arch, "linux"}
 	tags := []string{strings.ReplaceAll(i.version, "+", "-"), "latest"} // a tag must not have a +
 	all := index{SchemaVersion: 2, MediaType: mediaType + "index.v1+json"}
+	name := path.Join(i.namespace, "balsa")
 	names := make([]string, 0, len(tags))
 	for _, tag := range tags {
-		names = append(names, "balsa:"+tag)
+		names = append(names, name+":"+tag)
 		manifestBlob.Annotations = map[string]string{
-			"org.opencontainers.image.ref.name": tag, "io.containerd.image.name": "docker.io/library/balsa:" + tag,
+			"org.opencontainers.image.ref.name": tag,
+			"io.containerd.image.name":          "docker.io/" + cmp.Or(i.namespace, "library") + "/balsa:" + tag,
 		}
 		all.Manifests = append(all.Manifests, manifestBlob)
 	}
@@ -167,7 +172,7 @@ func (i *image) layer(balsa []byte) ([]byte, error) {
 		dir(name, 0o755, 0)
 	}
 	dir("tmp/", 0o1777, 0)
-	dir(dataDir[1:]+"/", 0o750, user)
+	dir(dataDir[1:]+"/", 0o1777, user)
 	f.file("etc/passwd", fmt.Appendf(nil, "root:x:0:0::/:/sbin/nologin\nbalsa:x:%d:%d::%s:/sbin/nologin\n", user, user, dataDir))
 	f.file("etc/group", fmt.Appendf(nil, "root:x:0:\nbalsa:x:%d:\n", user))
 	f.file("etc/hosts", []byte("127.0.0.1 localhost\n::1 localhost\n")) // for engines that mount none

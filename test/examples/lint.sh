@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 tools=$(test/examples/venv.sh lint test/examples/requirements-lint.txt)
-sources=(examples/python/*.py examples/clients/python/*.py)
+sources=(examples/python/*.py examples/clients/python/*.py examples/testcontainers/python/*.py)
 "$tools/ruff" check --no-cache --line-length 120 --extend-select ANN,B,E,I,UP --config 'src=["examples/python"]' \
 	"${sources[@]}"
 "$tools/ruff" format --no-cache --line-length 120 --check "${sources[@]}"
@@ -13,6 +13,7 @@ sources=(examples/python/*.py examples/clients/python/*.py)
 "$tools/mypy" --strict --cache-dir .bin/examples/mypy "${sources[@]}"
 
 mvn -q -B -f examples/clients/java/pom.xml compile # fails on a warning
+mvn -q -B -f examples/testcontainers/java/pom.xml test-compile
 cd examples/clients/node
 npm ci --silent
 npm run --silent lint
