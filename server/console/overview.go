@@ -52,8 +52,11 @@ func (v *visit) overview() error {
 	} else if page.Findings = page.Health.Findings(); noFlow != nil {
 		page.Problem = explain(noFlow)
 	}
-	if page.Flow != nil && page.Limited() && page.Flow.Unpaired {
-		page.Flow.Dead.Partial = true
+	if f := page.Flow; f != nil && page.Limited() { // the missing groups and dead-letter topics may be hidden ones
+		f.Dead.Partial = f.Dead.Partial || f.Unpaired
+		if f.Groups == 0 && f.Queues == 0 {
+			f.Backlog.Partial, f.Out.Partial = true, true
+		}
 	}
 	page.Refresh = int(min(max(refreshFactor*time.Since(began), minRefresh), maxRefresh).Seconds())
 	if !page.Sound() { // it was slow because it waited, and people watch for the recovery

@@ -59,6 +59,9 @@ func TestStartPageWithFewRights(t *testing.T) {
 	}
 	root.expectStart("healthy", "secret", "Backlog 2", "Dead letters 2")
 	guest.expectStart("!healthy", "no topic or queue that you may describe", "up unknown")
+	root.post("/new/topic", formOf(t, "name=orders"))
+	allow("topic=orders")
+	guest.expectStart("1 topic", "Messages out unknown", "Backlog unknown", "!nothing waits")
 	allow("topic=jobs")
 	guest.expectStart("!secret", "1 queue", "Backlog unknown", "Dead letters unknown", "Backup unknown", "!caught up")
 	allow("group=jobs")
