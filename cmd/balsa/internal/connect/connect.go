@@ -164,7 +164,7 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	if err == nil {
 		return client, nil
 	}
-	client.Close()
+	closeUnused(client)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -172,6 +172,17 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 		return nil, refused
 	}
 	return nil, id.pingError(ctx, how, answering[0], err)
+}
+
+// closeUnused closes a client that the command has never used. A member of a group has begun to join by
+// then, and Close would wait for the answer as long as a rebalance may take.
+func closeUnused(client *kgo.Client) {
+	closed, done := context.WithTimeout(context.Background(), time.Second)
+	go func() {
+		defer done()
+		client.Close()
+	}()
+	<-closed.Done()
 }
 
 // reachesMajority returns errIsolated if only isolated nodes answer. Each request would otherwise
