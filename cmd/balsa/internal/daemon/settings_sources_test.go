@@ -180,10 +180,11 @@ func TestOtherVariablesAreNamedOnceWithoutTheirValues(t *testing.T) {
 	}
 }
 
-func TestIgnoredVariablesNameTheirReplacement(t *testing.T) {
+func TestLogNamesTheSettingThatIsMissing(t *testing.T) {
 	for variable, want := range map[string]string{
 		"KAFKA_CREATE_TOPICS=a:1:1": "BALSA_TOPICS", "CREATE_TOPICS=a:1:1": "BALSA_TOPICS",
-		"RABBITMQ_DEFAULT_VHOST=a": "BALSA_AMQP_LISTEN", "SERVICES=sqs": "BALSA_SQS_LISTEN",
+		"BALSA_PEERS=1@a:9192,2@b:9192": "BALSA_ADVERTISE",
+		"RABBITMQ_DEFAULT_VHOST=a":      "BALSA_AMQP_LISTEN", "SERVICES=sqs": "BALSA_SQS_LISTEN",
 	} {
 		if s := inImage(variable); !strings.Contains(s.log, want) {
 			t.Errorf("%s: %v\n%s", variable, s.err, s.log)

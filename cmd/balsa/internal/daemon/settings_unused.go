@@ -20,6 +20,10 @@ func (s *Sources) LogUnused(logger *slog.Logger, c *config.Config) {
 		logger.Warn("ignored environment variables that are no settings", "names", names(s.ignored))
 	}
 	s.logReplacements(logger)
+	if s.guessed && c.HasPeers() {
+		logger.Warn("a node of a cluster advertises localhost: set BALSA_ADVERTISE to an address that clients reach",
+			"advertised", c.Advertised())
+	}
 	for _, o := range s.overridden {
 		logger.Warn("a setting has no effect", "from", o.variable, "reason", o.by+" overrides it")
 	}
