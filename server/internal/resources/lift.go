@@ -50,8 +50,11 @@ func Lift(disk vfs.FS, parent string, selects func(name string) bool) error {
 func lift(disk vfs.FS, dir string) error {
 	lifted := dir + liftingSuffix
 	err := move(disk, dir, lifted)
-	if errors.Is(err, syscall.EBUSY) { // a mount point, which belongs to no layer
-		return nil
+	if errors.Is(err, syscall.EBUSY) {
+		// A mount point belongs to no layer. But one within dir has stopped a move that has begun.
+		if begun, unknown := disk.Exists(lifted); !begun {
+			return unknown
+		}
 	}
 	if err != nil {
 		return err

@@ -63,6 +63,30 @@ func filesBelow(disk vfs.FS, name string) map[string]string {
 	return files
 }
 
+// A mount point within a directory cannot move, and the files before it have moved already.
+func TestLiftReportsADirectoryThatItHasSplit(t *testing.T) {
+	for mountPoint, fails := range map[string]bool{"/logs/a": false, "/logs/a/2.log": true} {
+		mem, lower := imageWithLogs(t)
+		err := Lift(mounted{overlay{mem, lower}, mountPoint}, "/logs", func(string) bool { return true })
+		if got := filesBelow(mem, "/logs"); (err != nil) != fails || err == nil && !maps.Equal(got, filesOfImage) {
+			t.Errorf("%s: the files are %v; %v", mountPoint, got, err)
+		}
+	}
+}
+
+// mounted refuses to rename a mount point.
+type mounted struct {
+	vfs.FS
+	point string
+}
+
+func (m mounted) Rename(from, to string) error {
+	if from == m.point {
+		return syscall.EBUSY
+	}
+	return m.FS.Rename(from, to)
+}
+
 // The first start is interrupted at each operation in turn. The second may be on a volume, to which
 // an engine has copied the files.
 func TestLiftKeepsAllFilesWhereverItIsInterrupted(t *testing.T) {
