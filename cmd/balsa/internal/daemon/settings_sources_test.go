@@ -131,6 +131,24 @@ func TestVariablesOfBitnamisImage(t *testing.T) {
 	}
 }
 
+// Release 0.5 has kept these records, so an upgrade must not delete them.
+func TestBitnamisVariablesDecideAboutTheLogs(t *testing.T) {
+	environ := []string{
+		"KAFKA_CFG_LOG_RETENTION_HOURS=-1", "KAFKA_CFG_LOG_RETENTION_BYTES=-1", "KAFKA_CFG_LOG_CLEANUP_POLICY=compact",
+	}
+	want := inImage(environ...).Config
+	environ = append(environ,
+		"KAFKA_LOG_RETENTION_HOURS=1", "KAFKA_LOG_RETENTION_BYTES=1000", "KAFKA_LOG_CLEANUP_POLICY=delete")
+	for range 2 {
+		s := inImage(environ...)
+		if s.err != nil || !reflect.DeepEqual(s.Config, want) ||
+			!strings.Contains(s.log, "KAFKA_CFG_LOG_RETENTION_HOURS overrides") {
+			t.Errorf("%v\n%s", s.err, s.log)
+		}
+		slices.Reverse(environ)
+	}
+}
+
 func TestSizesThatKafkaAccepts(t *testing.T) {
 	if s := inImage("KAFKA_LOG_SEGMENT_BYTES=1024"); s.err != nil || s.SegmentBytes != 1<<20 {
 		t.Errorf("segments of %d bytes; %v", s.SegmentBytes, s.err)
