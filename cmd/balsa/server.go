@@ -122,14 +122,15 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 	}
 	daemon.Prepare(logger)
 	defer runtime.KeepAlive(daemon.Ballast())
-	if err := takeSecrets(ctx, &cfg, logger); err != nil {
+	password, err := takeSecrets(ctx, &cfg, logger)
+	if err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { daemon.TellSystemd(daemon.ServiceStops, logger) })()
 	machine := platform.OS()
 	machine.UnknownAddress = sources.GuessesAddress()
 	for {
-		err := runOnce(ctx, std, machine, cfg, initial, logger)
+		err := runOnce(ctx, std, machine, cfg, initial, password, logger)
 		if !errors.Is(err, raft.ErrForgot) || ctx.Err() != nil {
 			return err
 		}
@@ -139,13 +140,16 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 
 // runOnce runs one server until it ends.
 func runOnce(ctx context.Context, std *cli.Streams, machine platform.Platform, cfg config.Config,
-	initial *initialConfig, logger *slog.Logger,
+	initial *initialConfig, adminPassword string, logger *slog.Logger,
 ) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	srv, err := server.NewOn(machine, cfg, logger)
 	if err != nil {
 		return startError(cfg, err)
+	}
+	if err := storeAdminPassword(cfg.DataDir, adminPassword); err != nil {
+		return startError(cfg, errors.Join(err, srv.Close()))
 	}
 	srv.Version, _ = builtFrom()
 	srv.StartWith(initial.Initial)

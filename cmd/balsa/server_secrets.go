@@ -26,13 +26,17 @@ const (
 const joinHint = "if this node has run before, mount its volume or correct --data-dir; otherwise " +
 	"`balsa cluster invite` on a node of the cluster prints a token; start this node with it in " + joinVariable
 
-// takeSecrets stores the secrets of the environment in the data directory. A token comes before a
-// given CA, because the running cluster has issued it.
-func takeSecrets(ctx context.Context, cfg *config.Config, logger *slog.Logger) error {
+// takeSecrets gets the node a CA by the secrets of the environment, and returns the password of the
+// first user, or "". A token comes before a given CA, because the running cluster has issued it.
+func takeSecrets(ctx context.Context, cfg *config.Config, logger *slog.Logger) (password string, err error) {
+	takePassword := func(_ context.Context, _ *config.Config, secret string, _ *slog.Logger) error {
+		password = secret
+		return nil
+	}
 	for _, s := range []struct {
 		variable string
 		take     func(ctx context.Context, cfg *config.Config, secret string, logger *slog.Logger) error
-	}{{joinVariable, enroll}, {authorityVariable, takeAuthority}, {passwordVariable, takeAdminPassword}} {
+	}{{joinVariable, enroll}, {authorityVariable, takeAuthority}, {passwordVariable, takePassword}} {
 		secret, err := readSecret(s.variable)
 		switch {
 		case err != nil || secret == "":
@@ -43,10 +47,10 @@ func takeSecrets(ctx context.Context, cfg *config.Config, logger *slog.Logger) e
 				"%s is set, but without secure the node asks nobody for a password", s.variable)
 		}
 		if err != nil {
-			return err
+			return "", err
 		}
 	}
-	return nil
+	return password, nil
 }
 
 // readSecret returns "" if neither the variable nor its twin for a file is set.
@@ -136,8 +140,11 @@ func showToken(ctx context.Context, address string, token clusterca.Token) error
 	return err
 }
 
-// takeAdminPassword makes the starting node give the first user this password.
-func takeAdminPassword(_ context.Context, cfg *config.Config, password string, _ *slog.Logger) error {
-	file := server.NewAdminPasswordFile(cfg.DataDir)
-	return startError(*cfg, clusterca.In(cfg.DataDir).Write(file, []byte(password+"\n")))
+// storeAdminPassword makes the starting node give the first user this password, unless it is "". The node
+// must have opened its data directory: a refused start would leave the password for a later one.
+func storeAdminPassword(dataDir, password string) error {
+	if password == "" {
+		return nil
+	}
+	return clusterca.In(dataDir).Write(server.NewAdminPasswordFile(dataDir), []byte(password+"\n"))
 }

@@ -2,11 +2,14 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/log/vfs"
+	"balsa/server"
 	"balsa/server/clusterca"
 )
 
@@ -51,6 +54,20 @@ func TestGivenSecrets(t *testing.T) {
 	}
 	n.eventually("user list")
 	n.must("", "topic", "list", "--as", "alice")
+}
+
+// Otherwise a later start without the variable would set that password.
+func TestFailedStartLeavesNoPassword(t *testing.T) {
+	dir := t.TempDir()
+	lock, err := vfs.OS{}.Lock(filepath.Join(dir, "lock"))
+	succeed(t, err)
+	defer lock.Close()
+	t.Setenv(authorityVariable, newAuthority(t))
+	t.Setenv(passwordVariable, "mistake")
+	try(t, "", "server", "--secure", "--listen", "127.0.0.1:0", "--data-dir", dir).fails("locked")
+	if file := server.NewAdminPasswordFile(dir); cli.FileExists(file) {
+		t.Errorf("%s is left", file)
+	}
 }
 
 func TestBadSecrets(t *testing.T) {
