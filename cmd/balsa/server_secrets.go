@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"os"
@@ -101,16 +102,42 @@ func takeAuthority(ctx context.Context, cfg *config.Config, text string, logger 
 		return startError(*cfg, err)
 	case own != nil && !token.Of(own):
 		logger.Warn("the node keeps the CA of its data directory, which differs from that in "+authorityVariable+
-			": a node without data cannot join with the variable", "authority", own.Name())
+			": a node without data cannot join with the variable", "authority", own.Name(),
+			"hint", "correct the variable; if the other nodes have that CA, delete "+dir.Path+" and restart")
 		return nil
 	case own != nil:
 		return nil
+	}
+	if err := tryAuthority(given, cfg.NodeID); err != nil {
+		return cli.Usagef("make a CA as docs/security.md shows",
+			"%s cannot sign the certificates of nodes: %w", authorityVariable, err)
 	}
 	if address := peerWithOtherCA(ctx, cfg, token); address != "" {
 		return cli.Failf("give it that cluster's CA, or a token from `balsa cluster invite` in "+joinVariable,
 			"the node at %s has another CA than %s", address, authorityVariable)
 	}
 	return startError(*cfg, dir.Save(given))
+}
+
+// tryAuthority issues a certificate with the names that each node has, and verifies it as a peer does.
+func tryAuthority(ca *clusterca.Authority, node int32) error {
+	text, err := ca.Issue(clusterca.Node{ID: node, Hosts: []string{"localhost", "127.0.0.1", "::1"}}, time.Now())
+	if err != nil {
+		return err
+	}
+	pair, err := tls.X509KeyPair(text, text)
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca.Certificate())
+	for _, usage := range pair.Leaf.ExtKeyUsage {
+		options := x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{usage}}
+		if _, err := pair.Leaf.Verify(options); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // peerWithOtherCA returns the address of a running peer whose CA is not that of the token, or "".
