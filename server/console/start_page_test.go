@@ -70,6 +70,17 @@ func TestStartPageWithFewRights(t *testing.T) {
 	guest.expectStart("!secret", "Dead letters 1")
 }
 
+// Only a user who may describe a group learns which topic has its dead letters.
+func TestStartPageWithoutRightsOnGroups(t *testing.T) {
+	root, guest, _ := startGuarded(t)
+	root.post("/new/queue", formOf(t, "letters=on&name=jobs"))
+	root.post("/queues/jobs.dead/send", formOf(t, "value=x"))
+	for _, what := range []string{"topic=*", "cluster=on"} {
+		root.post("/new/acl", formOf(t, "user=guest&rule=may+do+these+operations&operations=describe&"+what))
+	}
+	guest.expectStart("healthy", "Dead letters unknown", "!No queue has")
+}
+
 // watched is a cluster that counts its requests, and fails those with the keys in broken.
 type watched struct {
 	kmsg.Requestor

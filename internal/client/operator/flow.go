@@ -213,6 +213,9 @@ func (c *Cluster) addLetters(
 	counts, queues := map[string]int64{}, map[string]string{}
 	for i := range groups {
 		g := &groups[i]
+		if g.Type == ShareGroup && g.Err != nil { // the brokers may have hidden its dead-letter topic
+			f.Dead.Partial = true
+		}
 		if queues[g.Name] = kinds.queueOf(g); g.Type == ShareGroup && kinds.holdsLetters(g.Name) {
 			if g.Err != nil || len(g.Progress) > 0 {
 				counts[g.Name] = g.ExactLag()
