@@ -20,7 +20,7 @@ import (
 // settings. With the ending _FILE, a variable names a file that has the secret.
 const (
 	joinVariable      = "BALSA_JOIN_TOKEN"
-	authorityVariable = "BALSA_AUTHORITY"
+	authorityVariable = "BALSA_CLUSTER_CA"
 	passwordVariable  = "BALSA_ADMIN_PASSWORD"
 )
 

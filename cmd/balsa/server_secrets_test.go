@@ -39,7 +39,7 @@ func TestGivenSecrets(t *testing.T) {
 	n.eventually("user create alice --save") // with the profile that the nodes have written
 
 	t.Setenv(authorityVariable, newAuthority(t))
-	n.refused(6, "--secure", "has another CA than BALSA_AUTHORITY")
+	n.refused(6, "--secure", "has another CA than BALSA_CLUSTER_CA")
 	if _, err := os.Stat(n.dataDir(6)); err == nil {
 		t.Error("the refused node has stored something")
 	}

@@ -46,18 +46,22 @@ func TestChartValues(t *testing.T) {
 		{balancers, ",b-bootstrap.example", 1},
 		{"external: {type: NodePort, host: localhost, firstNodePort: 30100}", "localhost:3010$(BALSA_NODE_ID)", 1},
 		{"external: {type: NodePort, host: localhost}", "externalTrafficPolicy", 0},
+		{"{external: {type: NodePort}, settings: {amqp_listen: ':5672'}}", "nodePort: 31087", 1},
 
 		// With the wrong scheme, the liveness probe would restart healthy nodes.
 		{"{}", "scheme: HTTP}", 1},
 		{"settings: {secure: 'false'}", "scheme: HTTPS}", 0},
 		{"settings: {secure: 'True'}", "scheme: HTTPS}", 1},
 		{"settings: {tls-cert: /c.pem}", "scheme: HTTPS}", 1},
+		{"settings: {TLS_cert: /c.pem}", "scheme: HTTPS}", 1},
+		{"settings: {Secure: 't'}", "scheme: HTTPS}", 1},
 		{"env: [{name: BALSA_SECURE, value: 'true'}]", "tcpSocket", 1},
 
 		{"{settings: {secure: true}, secrets: {admin: a, authority: b}}", "kind: Secret", 0},
 
 		{"secure: true", "did you mean settings.secure?", 1},
 		{"replicaCount: 5", "did you mean nodes?", 1},
+		{"{replicaCount: 3, secure: false}", "did you mean", 0},
 		{"nodes: three", "must be a number", 1},
 		{"external: {type: nodeport}", "must be NodePort or LoadBalancer", 1},
 		{"external: {type: LoadBalancer, host: b.example}", "a name for each node", 1},

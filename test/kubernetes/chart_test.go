@@ -64,11 +64,12 @@ func TestSecureCluster(t *testing.T) {
 	r.must(r.install(secureValues, restore+"second"+wait))
 	r.healthy("balsa-0", 3)
 	o.readAll()
+	r.says("status")(get(t.Context(), o.machine+":31088", "https://sqs.example.com/", o.roots))
 
 	t.Log("a second attempt has the archive of the first by mistake")
 	r.uninstall()
 	r.must(r.install(secureValues, restore+"second"))
-	r.await("another, empty archive", func() (string, error) { return r.kubectl("logs balsa-0 -c balsa") })
+	r.await("another, empty archive", func() (string, error) { return r.kubectl("logs balsa-0") })
 	r.must(r.helm("", "uninstall balsa"+wait+"--cascade foreground"))
 	r.must(r.install(secureValues, restore+"third"+wait))
 	o.readAll()

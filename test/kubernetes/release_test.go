@@ -150,14 +150,14 @@ func (r *release) upgrade(flags string) (string, error) {
 
 // balsa runs a command in a pod.
 func (r *release) balsa(pod, args string) (string, error) {
-	return r.kubectl("exec " + pod + " -c balsa -- balsa " + args)
+	return r.kubectl("exec " + pod + " -- balsa " + args)
 }
 
 // healthy requires that the chart's own test passes, and that a command in the pod finds all nodes.
 func (r *release) healthy(pod string, nodes int) {
 	r.Helper()
 	r.must(r.kubectl("rollout status statefulset/balsa"))
-	r.must(r.helm("", "test balsa --logs"))
+	r.must(r.helm("", "test balsa"))
 	r.must(r.balsa(pod, fmt.Sprint("cluster status --wait 5m --nodes ", nodes)))
 }
 

@@ -39,7 +39,8 @@ external:
   # The name that clients are told. {id} stands for a node's id, or for the word bootstrap.
   # Default with NodePort: the address of the pod's machine.
   host: ""
-  firstNodePort: 31090 # of node 0; it must end in 0. The port before it leads to all nodes.
+  # The port of node 0, which must end in 0. The three ports before it lead to all nodes: AMQP, SQS and Kafka.
+  firstNodePort: 31090
   annotations: {} # of the services; {id} works here too
   sourceRanges: [] # who may connect to the load balancers
 

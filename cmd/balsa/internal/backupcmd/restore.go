@@ -117,6 +117,7 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 	switch {
 	case c.At == "" && request.At != backup.Latest:
 		fmt.Fprintf(std.Out, "that is the time of the first restore with %s\n", settings.ArchiveLocation)
+	case c.IfNeeded: // the other nodes restore themselves
 	case len(settings.Peers) > 1 && settings.ArchiveLocation != "":
 		fmt.Fprintln(std.Out, "restore the other nodes without --at: they take this time from the new archive")
 	case len(settings.Peers) > 1:

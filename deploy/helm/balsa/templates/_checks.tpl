@@ -1,8 +1,13 @@
 {{- /* Refuses values that cannot do what their author means. */ -}}
 {{- define "balsa.checkValues" -}}
-{{- $settings := .Values.settings | default dict -}}
-{{- range $wrong, $right := dict "secure" "settings.secure" "replicas" "nodes" "replicaCount" "nodes" -}}
-{{- if hasKey $.Values $wrong }}{{ fail (printf "%s: the chart has no such value: did you mean %s?" $wrong $right) }}{{ end -}}
+{{- $settings := include "balsa.settings" . | fromJson -}}
+{{- if and .Values.secure (not (include "balsa.secure" .)) -}}
+{{- fail "secure: the chart has no such value, and the cluster would be open: did you mean settings.secure?" -}}
+{{- end -}}
+{{- range $wrong := list "replicas" "replicaCount" -}}
+{{- if ne (get $.Values $wrong | default $.Values.nodes | toString) (toString $.Values.nodes) -}}
+{{- fail (printf "%s: the chart has no such value: did you mean nodes?" $wrong) -}}
+{{- end -}}
 {{- end -}}
 {{- if not (regexMatch "^[0-9]+$" (toString .Values.nodes)) -}}
 {{- fail (printf "nodes: %v: must be a number" .Values.nodes) -}}
@@ -51,7 +56,7 @@
 {{- fail (printf "nodes: %d would stop node %d. Run `balsa cluster drain %d` and `balsa cluster remove %d`, and add the id to the value removed" $nodes . . .) -}}
 {{- end -}}
 {{- end -}}
-{{- if and (gt $before 1) (include "balsa.secure" .) (include "balsa.wasOpen" .) (not (get .Values.settings "peer-tls")) -}}
+{{- if and (gt $before 1) (include "balsa.secure" .) (include "balsa.wasOpen" .) (not (get (include "balsa.settings" . | fromJson) "peer-tls")) -}}
 {{- fail "settings.secure: the nodes restart one by one, so add settings.peer-tls=optional. Set it to required afterwards" -}}
 {{- end -}}
 {{- if and $before (gt $nodes (mul 2 $before)) (not ($set.status).readyReplicas) -}}

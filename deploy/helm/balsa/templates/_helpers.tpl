@@ -12,6 +12,15 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- end }}
 
+{{- /* The settings as JSON, under their usual names. The server also takes tls_cert and TLS.Cert for tls-cert. */ -}}
+{{- define "balsa.settings" -}}
+{{- $settings := dict -}}
+{{- range $name, $value := .Values.settings -}}
+{{- $_ := set $settings ($name | trim | lower | replace "_" "-" | replace "." "-") $value -}}
+{{- end -}}
+{{- toJson $settings -}}
+{{- end }}
+
 {{- /* What follows the name of a pod in its address. */ -}}
 {{- define "balsa.domain" -}}
 {{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc
@@ -36,7 +45,7 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- define "balsa.optionalPorts" -}}
 {{- $ports := dict -}}
 {{- range $name, $setting := dict "sqs" "sqs-listen" "amqp" "amqp-listen" "management" "amqp-management-listen" -}}
-{{- with get ($.Values.settings | default dict) $setting | toString | regexFind ":[0-9]+$" -}}
+{{- with get (include "balsa.settings" $ | fromJson) $setting | toString | regexFind ":[0-9]+$" -}}
 {{- $_ := set $ports $name (trimPrefix ":" .) -}}
 {{- end -}}
 {{- end -}}
@@ -54,10 +63,11 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- (.root.Values.external).host | default "" | replace "{id}" (toString .id) -}}
 {{- end }}
 
-{{- /* The node port of a node's id, or of "bootstrap". A pod cannot add, so the id is the last digit. */ -}}
+{{- /* The node port of a node's id, or of "bootstrap", "sqs" or "amqp". A pod cannot add, so the id is the last digit. */ -}}
 {{- define "balsa.nodePort" -}}
 {{- $first := int (.root.Values.external.firstNodePort | default 31090) -}}
-{{- if eq (toString .id) "bootstrap" }}{{ sub $first 1 }}{{ else }}{{ div $first 10 }}{{ .id }}{{ end -}}
+{{- $before := get (dict "bootstrap" 1 "sqs" 2 "amqp" 3) .id -}}
+{{- if $before }}{{ sub $first $before }}{{ else }}{{ div $first 10 }}{{ .id }}{{ end -}}
 {{- end }}
 
 {{- /* The names of a pod other than those that it advertises, separated by commas. */ -}}
@@ -72,7 +82,7 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- $names = append $names (include "balsa.externalHost" (dict "root" . "id" "bootstrap")) -}}
 {{- end -}}
 {{- $names = concat $names (list (.Values.ingress).console (.Values.ingress).sqs) -}}
-{{- range list .Values.extraNames (get (.Values.settings | default dict) "extra-names") -}}
+{{- range list .Values.extraNames (get (include "balsa.settings" . | fromJson) "extra-names") -}}
 {{- $names = concat $names (kindIs "slice" . | ternary . (list .)) -}}
 {{- end -}}
 {{- $names | compact | uniq | join "," -}}

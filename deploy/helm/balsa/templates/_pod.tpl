@@ -45,7 +45,7 @@ env:
 - name: BALSA_JOIN_TOKEN
   valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-join, key: token, optional: true}}
 {{- if include "balsa.secure" . }}
-{{- range list (list "BALSA_AUTHORITY" "authority" "authority.pem") (list "BALSA_ADMIN_PASSWORD" "admin" "password") }}
+{{- range list (list "BALSA_CLUSTER_CA" "authority" "authority.pem") (list "BALSA_ADMIN_PASSWORD" "admin" "password") }}
 {{- $kind := index . 1 }}
 - name: {{ first . }}
   valueFrom:
@@ -57,7 +57,7 @@ env:
 {{- end }}
 {{- /* A pod cannot start without its volume, so an empty data directory is a lost one. That does not hold for a
 directory that the values have chosen. */}}
-{{- if not (regexMatch "\"(data-dir|join-if-empty)\":|\"BALSA_(DATA_DIR|JOIN_IF_EMPTY)\"" (toJson (list .Values.settings .Values.env))) }}
+{{- if not (regexMatch "\"(data-dir|join-if-empty)\":|\"BALSA_(DATA_DIR|JOIN_IF_EMPTY)\"" (print (include "balsa.settings" .) (toJson .Values.env))) }}
 - {name: BALSA_JOIN_IF_EMPTY, value: "true"}
 {{- end }}
 {{- with .Values.env }}

@@ -1,12 +1,12 @@
 {{- /* "true" with settings.secure, and otherwise empty. */ -}}
 {{- define "balsa.secure" -}}
-{{- if has ((.Values.settings).secure | toString | lower) (list "true" "yes" "on" "1") }}true{{ end -}}
+{{- if regexMatch "^(?i)(true|yes|on|y|t|1)$" ((include "balsa.settings" . | fromJson).secure | toString) }}true{{ end -}}
 {{- end }}
 
 {{- /* The protocol of the port for Kafka's clients. It is empty if the values may change it in a way that the chart
 does not follow. */ -}}
 {{- define "balsa.protocol" -}}
-{{- $settings := .Values.settings | default dict -}}
+{{- $settings := include "balsa.settings" . | fromJson -}}
 {{- if regexMatch "\"BALSA_(SECURE|TLS_\\w+|SASL_\\w+)\"|\"KAFKA_" (toJson .Values.env) -}}
 {{- else if include "balsa.secure" . }}SASL_SSL
 {{- else if $settings.secure -}}
@@ -23,7 +23,7 @@ does not follow. */ -}}
 {{- /* "true" if the release is installed without settings.secure. */ -}}
 {{- define "balsa.wasOpen" -}}
 {{- with (lookup "v1" "ConfigMap" .Release.Namespace .Release.Name).data -}}
-{{- if not (regexMatch "(?mi)^secure: \"?(true|yes|on|1)" (get . "balsa.conf")) }}true{{ end -}}
+{{- if not (regexMatch "(?mi)^secure: \"?(t|y|on|1)" (get . "balsa.conf")) }}true{{ end -}}
 {{- end -}}
 {{- end }}
 

@@ -36,7 +36,12 @@ spec:
     {{- end }}
   {{- if eq $id "bootstrap" }}
   {{- range $name, $port := omit (include "balsa.optionalPorts" $ | fromYaml) "management" }}
-  - {name: {{ $name }}, port: {{ $port }}, targetPort: {{ $name }}}
+  - name: {{ $name }}
+    port: {{ $port }}
+    targetPort: {{ $name }}
+    {{- if eq $external.type "NodePort" }}
+    nodePort: {{ include "balsa.nodePort" (dict "root" $ "id" $name) }}
+    {{- end }}
   {{- end }}
   {{- end }}
 {{- end }}

@@ -43,6 +43,7 @@ spec:
         {{ $name }}: {{ quote $value }}
         {{- end }}
       annotations:
+        kubectl.kubernetes.io/default-container: balsa
         # Another configuration restarts the nodes, one by one.
         checksum/config: {{ $.Values.settings | toJson | sha256sum }}
         {{- range $name, $value := $.Values.podAnnotations }}

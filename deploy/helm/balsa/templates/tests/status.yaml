@@ -1,6 +1,6 @@
 {{- /* `helm test` succeeds when the cluster is healthy with all its nodes. It connects as a client does. */ -}}
 {{- $secure := include "balsa.secure" . }}
-{{- $ownCertificate := get (.Values.settings | default dict) "tls-cert" }}
+{{- $ownCertificate := get (include "balsa.settings" . | fromJson) "tls-cert" }}
 {{- $logsIn := and $secure (not (include "balsa.selfMade" .)) (not $ownCertificate) }}
 apiVersion: v1
 kind: Pod
@@ -10,7 +10,7 @@ metadata:
     app.kubernetes.io/managed-by: {{ .Release.Service }}
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   restartPolicy: Never
   {{- include "balsa.pod" . | nindent 2 }}
