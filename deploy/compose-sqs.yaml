@@ -10,7 +10,11 @@ services:
     environment:
       BALSA_SQS_LISTEN: ":9324"
       BALSA_ADMIN_LISTEN: ":9292"
-      BALSA_QUEUES: jobs --visibility 1m --max-deliveries 5; orders.fifo --ordered --deduplicate id
+      # --sqs gives a queue the defaults of CreateQueue. The flags of jobs are its redrive policy.
+      BALSA_QUEUES: |
+        orders.fifo --sqs
+        jobs --sqs --visibility 1m --dead-letters=failed-jobs --max-deliveries 5
+        failed-jobs --sqs
     healthcheck: {test: [CMD, balsa, ready], interval: 2s, start_period: 1m}
 
 volumes:

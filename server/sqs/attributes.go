@@ -33,7 +33,7 @@ const (
 	attrAll           = "All"
 	maxMessageBytes   = 1 << 20
 	maxReceiveCount   = 1000
-	endlessDeliveries = 32767 // the most that a broker counts
+	endlessDeliveries = queueing.SQSMaxDeliveries
 )
 
 // number is a queue attribute that is a whole number.
@@ -41,8 +41,8 @@ type number struct{ least, most, initial int }
 
 // numbers has the attributes that are numbers, with the limits and defaults of SQS.
 var numbers = map[string]number{
-	attrVisibility: {0, 43_200, 30},
-	attrRetention:  {60, 1_209_600, 345_600},
+	attrVisibility: {0, 43_200, queueing.SQSVisibilitySeconds},
+	attrRetention:  {60, 1_209_600, queueing.SQSRetentionSeconds},
 	attrDelay:      {0, 900, 0},
 	attrMaxSize:    {1024, maxMessageBytes, maxMessageBytes},
 	attrWait:       {0, 20, 0},
@@ -176,7 +176,7 @@ func (c change) withDefaults() change {
 			all.setNumber(name, n.initial)
 		}
 	}
-	all.Group[queue.ConfigMaxInFlight] = "120000"
+	all.Group[queue.ConfigMaxInFlight] = strconv.Itoa(queueing.SQSMaxInFlight)
 	maps.Copy(all.Topic, c.Topic)
 	maps.DeleteFunc(all.Topic, func(_, value string) bool { return value == "" })
 	maps.Copy(all.Group, c.Group)

@@ -19,6 +19,7 @@ var notRules = texts{
 		"create--output send--help send--version send--brokers send--timeout send--output send--ids send--quiet",
 	"they are other spellings of a filter or a key": "create--pattern create--on send--key-separator",
 	"they are other spellings of the queue's name":  "create--vhost send--vhost",
+	"it only chooses values for other flags":        "create--sqs",
 	"they are dimensions of the table":              "create--partitions share.schedule",
 	"TestSetup plays them":                          "create--if-not-exists create--no-dead-letters",
 	"it changes only what stats count":              "queue.role",

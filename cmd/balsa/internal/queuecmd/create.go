@@ -39,6 +39,7 @@ type CreateCmd struct {
 	Window        cli.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
 	Unique        bool         `help:"Store no message while one with the same id is not done, however long that takes."`
 	Fair          bool         `help:"Serve keys round-robin, so that a busy key does not hold up the others."`
+	SQS           bool         `name:"sqs" help:"Use the defaults of SQS's CreateQueue, such as --ttl 4d."`
 	waitingRules
 	keyLimits
 	messageFilter
