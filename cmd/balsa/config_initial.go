@@ -61,7 +61,33 @@ func mergeInitial(fromFile map[string]daemon.GivenValue, environ []string, cfg c
 			initial.lines[section] = append(initial.lines[section], entry.Line())
 		}
 	}
-	return initial, checkInitialRights(cfg, initial)
+	if err := checkInitialRights(cfg, initial); err != nil {
+		return initial, err
+	}
+	checks.addKafkaTopics(environ, cfg)
+	return initial, nil
+}
+
+// addKafkaTopics adds the topics of KAFKA_CREATE_TOPICS that no section names. A mistake is only a
+// note, because Wurstmeister's image also starts with it.
+func (c *initialChecks) addKafkaTopics(environ []string, cfg config.Config) {
+	entries, notes := daemon.KafkaTopics(environ, &cfg)
+	for _, entry := range entries {
+		if _, named := c.places[entry.Words[0]]; named {
+			continue
+		}
+		lines := map[string][]string{daemon.TopicsSection: {entry.Line()}}
+		err := checkInitialRights(cfg, &initialConfig{lines: lines})
+		if err == nil {
+			err = c.addTopics(entry)
+		}
+		if err != nil {
+			notes = append(notes, fmt.Sprintf("%s: topic %s: %s", entry.Place, entry.Words[0], cli.OneLine(err)))
+			continue
+		}
+		c.initial.lines[daemon.TopicsSection] = append(c.initial.lines[daemon.TopicsSection], entry.Line())
+	}
+	c.initial.notes = append(c.initial.notes, notes...)
 }
 
 // checkInitialRights refuses settings with which a server may not create what it should.

@@ -1,8 +1,11 @@
 package daemon
 
 import (
+	"errors"
+	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/server/config"
@@ -22,15 +25,28 @@ type protection struct {
 	isMet  func(*config.Config) bool
 }
 
-// checkDemands returns an error for the first demand that a valid configuration does not meet.
+// checkDemands returns an error with a line for each demand that a valid configuration does not meet.
 func checkDemands(demands []demand, c *config.Config) error {
+	var lines, remedies []string
 	for _, d := range demands {
-		if !d.isMet(c) {
-			return cli.Usagef(d.remedy+"; or remove that variable; see docs/containers.md#logins",
-				"configuration: %s asks for %s, which this node would lack", d.place, d.name)
+		line := d.place + " asks for " + d.name + ", which this node would lack"
+		if d.isMet(c) || slices.Contains(lines, line) {
+			continue
+		}
+		lines = append(lines, line)
+		if !slices.Contains(remedies, d.remedy) {
+			remedies = append(remedies, d.remedy)
 		}
 	}
-	return nil
+	if len(lines) == 0 {
+		return nil
+	}
+	all, them := errors.New(lines[0]), "that variable"
+	for _, line := range lines[1:] {
+		all, them = fmt.Errorf("%w\n  %w", all, errors.New(line)), "those variables"
+	}
+	return cli.Usagef(strings.Join(remedies, "; ")+"; or remove "+them+"; see docs/containers.md#logins",
+		"configuration: %w", all)
 }
 
 // listenerProtection is a property of one listener for Kafka clients.

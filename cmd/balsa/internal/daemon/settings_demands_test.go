@@ -101,3 +101,18 @@ func TestVariablesWhoseDemandsAreMet(t *testing.T) {
 		}
 	}
 }
+
+func TestOneRefusalNamesAllVariables(t *testing.T) {
+	for _, environ := range []string{
+		"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@a:1,1@b:1 KAFKA_CFG_OFFSETS_TOPIC_REPLICATION_FACTOR=3 " +
+			"KAFKA_CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR=3",
+		"RABBITMQ_DEFAULT_USER=ann RABBITMQ_DEFAULT_PASS=secret RABBITMQ_SSL_CERTFILE=c KAFKA_CLIENT_USERS=ann",
+	} {
+		s := inImage(expand(environ + " +amqp")...)
+		for _, variable := range expand(environ) {
+			if name, _, _ := strings.Cut(variable, "="); s.err == nil || strings.Count(s.err.Error(), name) != 1 {
+				t.Errorf("want %s once in: %v", name, s.err)
+			}
+		}
+	}
+}

@@ -160,6 +160,8 @@ func (s *Sources) addBrokerVariables(environ []string) error {
 		return err
 	}
 	k.fitSizes(s)
+	k.take(createTopicsKey) // KafkaTopics reads these two
+	k.take(separatorKey)
 	for _, key := range slices.Sorted(maps.Keys(k.unread)) {
 		if own != "" && (strings.Contains(key, "listener") || strings.HasPrefix(key, "advertised.")) {
 			s.overridden = append(s.overridden, override{k.variable(key), own})
@@ -192,17 +194,25 @@ func (k *kafkaVariables) checkAlone(hasPeers bool) error {
 		return cli.Usagef("remove this service: every node of balsa is a broker and a controller",
 			"configuration: %s asks for a controller without a broker", k.variable("process.roles"))
 	}
+	var names []string
 	for _, key := range slices.Sorted(maps.Keys(k.unread)) {
 		replicas, _ := strconv.Atoi(k.unread[key])
 		several := strings.HasSuffix(key, "replication.factor") && replicas > 1 ||
 			strings.HasPrefix(key, "controller.quorum.") && strings.Contains(strings.Trim(k.unread[key], ","), ",")
 		if several && !hasPeers {
-			return cli.Usagef("keep one broker and remove the variable, or set BALSA_NODE_ID and BALSA_PEERS; "+
-				"see docs/containers.md",
-				"configuration: %s is meant for several nodes, but balsa would run alone", k.variable(key))
+			names = append(names, k.variable(key))
 		}
 	}
-	return nil
+	if len(names) == 0 {
+		return nil
+	}
+	verb, them := "is", "the variable"
+	if len(names) > 1 {
+		verb, them = "are", "the variables"
+	}
+	return cli.Usagef(
+		"keep one broker and remove "+them+", or set BALSA_NODE_ID and BALSA_PEERS; see docs/containers.md",
+		"configuration: %s %s meant for several nodes, but balsa would run alone", strings.Join(names, ", "), verb)
 }
 
 // fitSizes avoids three refusals that Kafka does not have. There the largest request bounds a message,

@@ -61,6 +61,13 @@ func (k *kafkaVariables) readListeners() error {
 			advertised, advertisedPlace = []config.Listener{{Name: listeners[0].Name, Address: address}}, from
 		}
 	}
+	for _, key := range []string{advertisedHostKey, advertisedPortKey} {
+		if k.unread[key] != "" {
+			delete(k.unread, key)
+			by := cmp.Or(k.names["advertised.listeners"], place)
+			k.overridden = append(k.overridden, override{k.variable(key), by})
+		}
+	}
 	for i := range listeners {
 		k.readOptions(&listeners[i])
 	}

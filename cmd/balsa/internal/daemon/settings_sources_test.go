@@ -200,7 +200,7 @@ func TestOtherVariablesAreNamedOnceWithoutTheirValues(t *testing.T) {
 
 func TestLogNamesTheSettingThatIsMissing(t *testing.T) {
 	for variable, want := range map[string]string{
-		"KAFKA_CREATE_TOPICS=a:1:1": "BALSA_TOPICS", "CREATE_TOPICS=a:1:1": "BALSA_TOPICS",
+		"CREATE_TOPICS=a:1:1":           "BALSA_TOPICS",
 		"BALSA_PEERS=1@a:9192,2@b:9192": "BALSA_ADVERTISE",
 		"RABBITMQ_DEFAULT_VHOST=a":      "BALSA_AMQP_LISTEN", "SERVICES=sqs": "BALSA_SQS_LISTEN",
 	} {
@@ -291,5 +291,13 @@ func TestSettingWithoutEffectIsNamed(t *testing.T) {
 		if s.err != nil || !strings.Contains(s.log, want) || want == "" && s.log != "" {
 			t.Errorf("%s: want %q; %v\n%s", environ, want, s.err, s.log)
 		}
+	}
+}
+
+func TestListenersOverrideKafkasSingleAddress(t *testing.T) {
+	s := inImage("KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:1",
+		"KAFKA_ADVERTISED_HOST_NAME=b", "KAFKA_ADVERTISED_PORT=2")
+	if strings.Contains(s.log, "no settings") || strings.Count(s.log, "KAFKA_ADVERTISED_LISTENERS overrides it") != 2 {
+		t.Errorf("%v\n%s", s.err, s.log)
 	}
 }
