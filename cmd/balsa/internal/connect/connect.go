@@ -35,6 +35,7 @@ type Connection struct {
 	OnlyRecords bool `kong:"-"`
 
 	localBroker string `kong:"-"` // see UseLocalServer; empty: defaultBroker
+	localCert   string `kong:"-"` // the certificate file of localBroker; may be empty
 }
 
 // The client gives up a connection if an answer is later than --timeout, within these limits. Beyond

@@ -46,6 +46,8 @@ type Identity struct {
 	Password  string
 	Mechanism string      // empty: SCRAM, whichever the broker has
 	TLS       *tls.Config // nil: plaintext
+
+	passwordIsVariable bool // Password is that of BALSA_PASSWORD
 }
 
 // ProfileInUse returns the profile that the command uses, or nil.
@@ -114,15 +116,24 @@ func (c *Connection) findIdentity() (*Identity, error) {
 		return nil, err
 	}
 	id.Password, err = c.password(id.User, p)
+	id.passwordIsVariable = c.PasswordFile == "" && passwordInVariable(id.User) != ""
 	return id, err
 }
 
-// password returns the password of a user. BALSA_PASSWORD belongs to BALSA_USER, if that is set.
+// passwordInVariable returns BALSA_PASSWORD, or "" if BALSA_USER names another user.
+func passwordInVariable(user string) string {
+	if cmp.Or(os.Getenv("BALSA_USER"), user) != user {
+		return ""
+	}
+	return os.Getenv("BALSA_PASSWORD")
+}
+
+// password returns the password of a user.
 func (c *Credentials) password(user string, p *Profile) (string, error) {
 	if c.PasswordFile != "" {
 		return ReadPassword(c.PasswordFile)
 	}
-	if password := os.Getenv("BALSA_PASSWORD"); password != "" && cmp.Or(os.Getenv("BALSA_USER"), user) == user {
+	if password := passwordInVariable(user); password != "" {
 		return password, nil
 	}
 	if password := p.PasswordOf(user); password != "" {
@@ -159,7 +170,7 @@ func askPassword(user string) (string, error) {
 }
 
 // TLSConfig returns nil if the connection is to be plaintext.
-func (c *Credentials) TLSConfig(p *Profile) (*tls.Config, error) {
+func (c *Connection) TLSConfig(p *Profile) (*tls.Config, error) {
 	certFile, keyFile := cmp.Or(c.CertFile, p.File(p.CertFile)), cmp.Or(c.KeyFile, p.File(p.KeyFile))
 	if c.CertFile != "" { // with the key of the same source
 		keyFile = cmp.Or(c.KeyFile, c.CertFile)
@@ -170,6 +181,9 @@ func (c *Credentials) TLSConfig(p *Profile) (*tls.Config, error) {
 		if on, err = cli.ParseBool(text); err != nil {
 			return nil, cli.Usagef("", "BALSA_TLS: %w", err)
 		}
+	}
+	if !on && os.Getenv("BALSA_TLS") == "" {
+		return c.localTLS(p), nil
 	}
 	if !on {
 		return nil, nil

@@ -3,7 +3,9 @@ package connect
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"net"
+	"os"
 	"slices"
 
 	"balsa/server/config"
@@ -17,13 +19,31 @@ func (c *Connection) UseLocalServer(server *config.Config) {
 		return
 	}
 	listeners, network := server.ClientListeners(), c.Network
-	c.localBroker = localListener(listeners, server.HasPeers()).Advertise
+	local := localListener(listeners, server.HasPeers())
+	c.localBroker = local.Advertise
+	if local.TLS() && !server.Secure { // a secure node writes a profile with its CA
+		c.localCert = local.Cert
+	}
 	c.Network = func(ctx context.Context, _, address string) (net.Conn, error) {
 		if i := slices.IndexFunc(listeners, func(l config.Listener) bool { return l.Advertise == address }); i >= 0 {
 			address, _ = LocalAddress(listeners[i].Address) // the server has validated it
 		}
 		return network.TCP(ctx, address)
 	}
+}
+
+// localTLS returns TLS that trusts only the certificate file of the server in this container. It returns
+// nil if the command connects elsewhere, or if there is no such file.
+func (c *Connection) localTLS(p *Profile) *tls.Config {
+	if c.localCert == "" || len(p.Brokers) > 0 && !slices.Equal(p.Brokers, []string{c.localBroker}) {
+		return nil
+	}
+	text, _ := os.ReadFile(c.localCert) // without it, the connection's error asks for --ca-file
+	roots, err := certificates(text)
+	if err != nil {
+		return nil
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
 }
 
 // localListener chooses the listener at the usual port, or else the first that needs no login. In a

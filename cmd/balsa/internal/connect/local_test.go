@@ -2,7 +2,12 @@ package connect
 
 import (
 	"context"
+	"crypto/tls"
+	"encoding/pem"
 	"net"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"balsa/server/config"
@@ -48,5 +53,36 @@ func TestCommandFindsTheServerOfItsContainer(t *testing.T) {
 		if got := id.Brokers[0] + " " + dialled; got != test.want {
 			t.Errorf("%s: %s, want %s", test.listeners, got, test.want)
 		}
+	}
+}
+
+func TestCommandTrustsTheCertificateOfItsContainer(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	peer := httptest.NewTLSServer(nil)
+	defer peer.Close()
+	server := config.Default()
+	server.Listen, server.TLSCert = peer.Listener.Addr().String(), filepath.Join(t.TempDir(), "cert.pem")
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: peer.Certificate().Raw})
+	if err := os.WriteFile(server.TLSCert, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var c Connection
+	c.UseLocalServer(&server)
+	id, err := c.Identity()
+	if err != nil || id.TLS == nil || id.TLS.InsecureSkipVerify {
+		t.Fatalf("%+v, %v", id, err)
+	}
+	conn, err := (&tls.Dialer{Config: id.TLS}).DialContext(t.Context(), "tcp", id.Brokers[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = conn.Close()
+	if got, _ := c.TLSConfig(&Profile{Brokers: []string{"other:9092"}}); got != nil {
+		t.Error("the profile of another cluster gets TLS")
+	}
+	t.Setenv("BALSA_TLS", "false")
+	if got, _ := c.TLSConfig(&Profile{}); got != nil {
+		t.Error("BALSA_TLS=false gets TLS")
 	}
 }

@@ -72,10 +72,15 @@ func (id *Identity) loginError(ctx context.Context, c Connector, address string,
 }
 
 func (id *Identity) refused(address, from string) error {
+	hint := "an administrator sets a new password with `balsa user password " + safetext.Arguments(id.User) + "`"
+	if id.passwordIsVariable {
+		hint = "the password came from BALSA_PASSWORD: if it is another user's, unset it or use --password-file; " +
+			"otherwise " + hint
+	}
 	return &cli.Error{
 		Err: fmt.Errorf("%s refuses user %s%s: the name or the password is wrong: %w",
 			address, id.User, from, kerr.SaslAuthenticationFailed),
-		Hint: "an administrator sets a new password with `balsa user password " + safetext.Arguments(id.User) + "`",
+		Hint: hint,
 		Code: cli.ExitFailed,
 	}
 }
