@@ -25,7 +25,7 @@ func (s *Server) openStatus() error {
 		Trusted: s.trustsPeers(), Leaders: s.leaders,
 		Replicas: s.manager, Coordinator: s.coordinator, Extents: s.remote.Extents, Scheduler: s.scheduler,
 		Archive: s.archive, Tracer: s.tracer,
-		Addr: s.Addr(), AMQPAddr: s.AMQPAddr(), Unavailable: s.unavailable, AdmitsAnonymous: s.admitsAnonymous(),
+		Addr: s.Addr(), AMQPAddr: s.AMQPAddr(), Unavailable: s.unavailable, AdmitsAnonymous: admitsAnonymous(&s.config),
 		Owners: s.guard.owners, Bounds: s.bounds, Certificates: certificates,
 		MaxConnections: s.maxConnections, Kafka: s.frontEnds.kafka, Requests: s.frontEnds.requests,
 		SQS: s.frontEnds.sqs, SQSHandler: s.frontEnds.sqsHandler, AMQP: s.frontEnds.amqp,
@@ -84,7 +84,7 @@ func (s *Server) gate() (admin.Gate, error) {
 		return admin.Gate{}, err
 	}
 	return admin.Gate{
-		Anonymous:  s.admitsAnonymous(),
+		Anonymous:  admitsAnonymous(&s.config),
 		Login:      users.check,
 		Lasts:      s.passwordLasts,
 		Authorizer: s.guard.authorizer,

@@ -34,11 +34,13 @@ func (s *Server) newAudit() *access.Audit { return access.NewAudit(s.logger, tim
 
 // needsLogin says whether a front end must know who its callers are. It need not if Kafka clients
 // can do everything without a user.
-func (s *Server) needsLogin() bool { return s.config.Authorize || !s.admitsAnonymous() }
+func (s *Server) needsLogin() bool { return needsLogin(&s.config) }
+
+func needsLogin(c *config.Config) bool { return c.Authorize || !admitsAnonymous(c) }
 
 // admitsAnonymous says whether a listener serves Kafka clients without a login.
-func (s *Server) admitsAnonymous() bool {
-	return slices.ContainsFunc(s.config.ClientListeners(), func(l config.Listener) bool { return !l.Authenticates() })
+func admitsAnonymous(c *config.Config) bool {
+	return slices.ContainsFunc(c.ClientListeners(), func(l config.Listener) bool { return !l.Authenticates() })
 }
 
 // passwordLasts returns a context that ends with the present password of a user. Call it before the

@@ -27,6 +27,9 @@ func (s *Server) openSQS() error {
 	if err != nil {
 		return fmt.Errorf("sqs-listen: %w", err)
 	}
+	if !s.needsLogin() && !(&clientListener{sockets: sockets}).isLocal() {
+		s.logger.Warn(openToStrangers, "addresses", []string{s.config.SQSListen})
+	}
 	bridge := s.newSQSBridge()
 	callers := newPerCaller(func(caller access.Caller) sqs.Queues {
 		return bridge.Queues(caller, queue.New(s.Client(caller)))

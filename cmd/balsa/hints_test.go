@@ -121,8 +121,10 @@ func TestLogNamesDataAndConsole(t *testing.T) {
 	var logged bytes.Buffer
 	cfg := config.Default()
 	cfg.DataDir, cfg.Advertise = "/var/lib/balsa", "node1:9092"
+	cfg.SQSListen, cfg.AMQPManagementListen = ":9324", ":15672"
 	logPlaces(daemon.NewLogger(&logged, "info", "text"), cfg, consoleURL(cfg, "[::]:9292"))
-	if !strings.Contains(logged.String(), "data-dir=/var/lib/balsa console=http://node1:9292") {
+	if !strings.Contains(logged.String(), "data-dir=/var/lib/balsa console=http://node1:9292 "+
+		"sqs-listen=:9324 amqp-management-listen=:15672\n") {
 		t.Error(logged.String())
 	}
 }

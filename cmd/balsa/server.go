@@ -285,10 +285,20 @@ func consoleURL(cfg config.Config, admin string) string {
 	return scheme + net.JoinHostPort(cmp.Or(host, "localhost"), port)
 }
 
-// logPlaces logs where the data and the web console are.
+// logPlaces logs where the data and the web console are, and the addresses for SQS and AMQP.
 func logPlaces(logger *slog.Logger, cfg config.Config, console string) {
 	dir, _ := filepath.Abs(cfg.DataDir)
-	logger.Info("started", "data-dir", cmp.Or(dir, cfg.DataDir), "console", cmp.Or(console, "none"))
+	places := []any{"data-dir", cmp.Or(dir, cfg.DataDir), "console", cmp.Or(console, "none")}
+	for _, l := range [][2]string{
+		{"sqs-listen", cfg.SQSListen},
+		{"amqp-listen", cfg.AMQPListen},
+		{"amqp-management-listen", cfg.AMQPManagementListen},
+	} {
+		if l[1] != "" {
+			places = append(places, l[0], l[1])
+		}
+	}
+	logger.Info("started", places...)
 }
 
 // greets reports whether a person reads the server's output.

@@ -30,6 +30,8 @@ type Options struct {
 	// KeepTemporary also takes transient auto-delete queues. In an export they belong to the clients
 	// that were connected, and would fill up for ever.
 	KeepTemporary bool
+	// IgnoreUsers keeps users and permissions out of Result.LeftOut, for a node that accepts any login.
+	IgnoreUsers bool
 }
 
 // The types of queues, and the word for exchanges in a binding.
@@ -137,6 +139,9 @@ func (p *planner) addVHosts(d *definitions) {
 }
 
 func (p *planner) leaveOutSecurity(d *definitions) {
+	if p.IgnoreUsers {
+		return
+	}
 	list := func(format string, names []string) {
 		if slices.Sort(names); len(names) > 0 {
 			p.leaveOut(format, strings.Join(slices.Compact(names), ", "))

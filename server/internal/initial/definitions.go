@@ -15,7 +15,8 @@ import (
 )
 
 // ReadDefinitions reads a file that RabbitMQ has exported. It returns nil for an empty path.
-func ReadDefinitions(path string) (*rabbitmq.Plan, error) {
+// Its users and permissions get a warning only if the node checks logins.
+func ReadDefinitions(path string, checksLogins bool) (*rabbitmq.Plan, error) {
 	if path == "" {
 		return nil, nil //nolint:nilnil // the setting is optional
 	}
@@ -24,7 +25,7 @@ func ReadDefinitions(path string) (*rabbitmq.Plan, error) {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	plan, err := rabbitmq.Read(file, rabbitmq.Options{KeepTemporary: true})
+	plan, err := rabbitmq.Read(file, rabbitmq.Options{KeepTemporary: true, IgnoreUsers: !checksLogins})
 	if err != nil {
 		return nil, fmt.Errorf("read the definitions in %s: %w", path, err)
 	}
