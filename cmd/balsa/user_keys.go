@@ -181,7 +181,7 @@ func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *cli.Streams, 
 			}
 		}
 	}
-	fmt.Fprintln(std.Out, "# The address is that of --sqs-listen.")
+	fmt.Fprintln(std.Out, "# The port is that of --sqs-listen. Behind a node port or a proxy, change the address.")
 	fmt.Fprintf(std.Out, "export AWS_ENDPOINT_URL_SQS=%s://%s\n", scheme, net.JoinHostPort(safetext.Word(host), sqsPort(ctx, client)))
 	export(std.Out, "AWS_DEFAULT_REGION", "us-east-1")
 	if caFile != "" {
