@@ -100,7 +100,16 @@ func (OS) Lock(path string) (io.Closer, error) {
 		_ = f.Close()
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
-	return f, nil
+	return fileLock{f}, nil
+}
+
+type fileLock struct{ *os.File }
+
+// Close unlocks first. A child process that is just starting has a copy of the descriptor, which would
+// keep the lock.
+func (l fileLock) Close() error {
+	unlockFile(l.File)
+	return l.File.Close()
 }
 
 // osBacked is a File that may have a file of the operating system under it.

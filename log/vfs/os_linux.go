@@ -110,6 +110,9 @@ func (f *osFile) control(fn func(fd int) error) error {
 	return err
 }
 
+// unlockFile may fail, because closing the file releases the lock too.
+func unlockFile(f *os.File) { _ = unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+
 func lockFile(f *os.File) error {
 	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {

@@ -38,3 +38,5 @@ func (f *osFile) WritevAt(bufs [][]byte, off int64) (int, error) {
 // lockFile does nothing outside Linux: two processes that use one directory do not notice each
 // other.
 func lockFile(*os.File) error { return nil }
+
+func unlockFile(*os.File) {}
