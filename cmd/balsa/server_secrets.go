@@ -30,28 +30,31 @@ const joinHint = "if this node has run before, mount its volume or correct --dat
 // takeSecrets gets the node a CA by the secrets of the environment, and returns the password of the
 // first user, or "". A token comes before a given CA, because the running cluster has issued it.
 func takeSecrets(ctx context.Context, cfg *config.Config, logger *slog.Logger) (password string, err error) {
-	takePassword := func(_ context.Context, _ *config.Config, secret string, _ *slog.Logger) error {
-		password = secret
-		return nil
+	token, err := readSecret(joinVariable)
+	if token != "" && cfg.Secure {
+		err = enroll(ctx, cfg, token, logger)
 	}
-	for _, s := range []struct {
-		variable string
-		take     func(ctx context.Context, cfg *config.Config, secret string, logger *slog.Logger) error
-	}{{joinVariable, enroll}, {authorityVariable, takeAuthority}, {passwordVariable, takePassword}} {
-		secret, err := readSecret(s.variable)
-		switch {
-		case err != nil || secret == "":
-		case cfg.Secure:
-			err = s.take(ctx, cfg, secret, logger)
-		case s.variable != joinVariable:
-			err = cli.Usagef("set secure, or remove the variable",
-				"%s is set, but without secure the node asks nobody for a password", s.variable)
-		}
-		if err != nil {
-			return "", err
-		}
+	if err != nil {
+		return "", err
 	}
-	return password, nil
+	authority, err := readSecureOnly(cfg, authorityVariable)
+	if authority != "" {
+		err = takeAuthority(ctx, cfg, authority, logger)
+	}
+	if err != nil {
+		return "", err
+	}
+	return readSecureOnly(cfg, passwordVariable)
+}
+
+// readSecureOnly is readSecret for a variable that promises protection. It refuses an open node.
+func readSecureOnly(cfg *config.Config, variable string) (string, error) {
+	secret, err := readSecret(variable)
+	if secret != "" && !cfg.Secure {
+		return "", cli.Usagef("set secure, or remove the variable",
+			"%s is set, but without secure the node asks nobody for a password", variable)
+	}
+	return secret, err
 }
 
 // readSecret returns "" if neither the variable nor its twin for a file is set.
@@ -84,8 +87,8 @@ func enroll(ctx context.Context, cfg *config.Config, text string, logger *slog.L
 	return nil
 }
 
-// takeAuthority gives a node without a CA the one that the operator has made for the cluster. A
-// node never changes its CA, because the other nodes would refuse it then.
+// takeAuthority stores the operator's CA if the node has none yet. A node never changes its CA,
+// because the other nodes would refuse it then.
 func takeAuthority(ctx context.Context, cfg *config.Config, text string, logger *slog.Logger) error {
 	given, err := clusterca.Parse([]byte(text))
 	if err != nil {
