@@ -111,9 +111,10 @@ func (s *Server) liftDirectories() error {
 		return nil
 	}
 	data, logs := s.config.DataDir, filepath.Join(s.config.DataDir, partition.LogsDir)
+	liftJournal, liftLogs := layered(data), layered(logs)
 	return errors.Join(
-		resources.Lift(s.platform.FS, data, func(name string) bool { return name == journal.Dir && layered(data) }),
-		resources.Lift(s.platform.FS, logs, func(string) bool { return layered(logs) }))
+		resources.Lift(s.platform.FS, data, func(name string) bool { return liftJournal && name == journal.Dir }),
+		resources.Lift(s.platform.FS, logs, func(string) bool { return liftLogs }))
 }
 
 // syncConcurrency bounds the fsyncs under way. It is high enough for the file system to merge their

@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // Path is the HTTP path at which a client tells the node its published address.
@@ -41,7 +42,7 @@ type Config struct {
 // It is safe for concurrent use.
 type Guide struct {
 	config Config
-	warned sync.Once
+	warned atomic.Bool
 
 	mu sync.Mutex // guards published
 	// published has one entry for clients on the loopback interface, and one for all others. So the
@@ -59,22 +60,29 @@ func New(c Config) *Guide { return &Guide{config: c, published: map[bool]address
 
 // AddressFor returns the address for a client, or false if the advertised one stands.
 func (g *Guide) AddressFor(client netip.Addr) (host string, port int32, ok bool) {
-	own, isNeighbour := g.neighbour(client)
-	switch {
-	case isNeighbour && g.config.Guessed:
+	if !g.config.Guessed {
+		g.warnOnce(client)
+	} else if own, isNeighbour := g.neighbour(client); isNeighbour {
 		return own.String(), g.config.Port, true
-	case isNeighbour:
-		g.warned.Do(func() {
-			g.config.Logger.Warn("a client on another machine or container is told to connect to localhost: "+
-				"advertise an address that it can reach, see docs/containers.md#errors",
-				"client", client, "listener", g.config.Listener,
-				"advertised", net.JoinHostPort(g.config.Host, strconv.Itoa(int(g.config.Port))))
-		})
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	a, ok := g.published[client.IsLoopback()]
 	return a.host, a.port, ok
+}
+
+// warnOnce warns of the first neighbour. After that it looks up no client, because each lookup reads the
+// kernel's routes.
+func (g *Guide) warnOnce(client netip.Addr) {
+	if g.warned.Load() {
+		return
+	}
+	if _, isNeighbour := g.neighbour(client); isNeighbour && !g.warned.Swap(true) {
+		g.config.Logger.Warn("a client on another machine or container is told to connect to localhost: "+
+			"advertise an address that it can reach, see docs/containers.md#errors",
+			"client", client, "listener", g.config.Listener,
+			"advertised", net.JoinHostPort(g.config.Host, strconv.Itoa(int(g.config.Port))))
+	}
 }
 
 func (g *Guide) neighbour(client netip.Addr) (own netip.Addr, ok bool) {
