@@ -104,7 +104,7 @@ func (r *release) says(want string) func(string, error) {
 	}
 }
 
-// await repeats a command until it prints a text.
+// await repeats a command until it prints a text. It polls, because a real cluster has no injected clock.
 func (r *release) await(want string, command func() (string, error)) {
 	r.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(time.Second) {
