@@ -37,7 +37,7 @@ func (s *Server) console() (*console.Console, error) {
 		}
 		c.Login, c.Sessions = people.check, s.openSessions()
 	}
-	registry, err := openRegistry(s.config.Schemas)
+	registry, err := outsideRegistry(s.config.Schemas)
 	if err != nil {
 		return nil, err
 	}

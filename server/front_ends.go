@@ -11,6 +11,7 @@ import (
 	"balsa/server/handler"
 	"balsa/server/internal/amqpserver"
 	"balsa/server/internal/push"
+	"balsa/server/internal/registry"
 	"balsa/server/internal/resources"
 	"balsa/server/network"
 	"balsa/server/sqs"
@@ -32,6 +33,9 @@ type frontEnds struct {
 	amqp         *amqpserver.Server
 	amqpListener *clientListener    // nil without config.AMQPListen
 	management   *httpserver.Server // nil without config.AMQPManagementListen
+
+	registry     *registry.Registry
+	registryPort *httpserver.Server // nil without config.RegistryListen
 
 	certificates map[tlsfiles.Files]*tlsfiles.Store // listeners with the same files share them
 
@@ -86,6 +90,7 @@ func (s *Server) openKafka() error {
 		History:       s.lastHour,
 		Traffic:       s.exchangeTraffic,
 		SQSPort:       s.sqsPort,
+		Registry:      s.registryAnswerer,
 		FetchMaxBytes: int(s.config.FetchMaxBytes),
 		FetchSessions: s.config.FetchSessionCacheSize,
 		ShareMemory:   deliveries,

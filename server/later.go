@@ -5,9 +5,11 @@ import (
 	"net/netip"
 
 	"balsa/internal/archive/replica"
+	"balsa/internal/rules/registering"
 	"balsa/internal/rules/routing"
 	"balsa/protocol"
 	"balsa/raft"
+	"balsa/server/access"
 	"balsa/server/handler"
 	"balsa/server/internal/history"
 )
@@ -35,6 +37,7 @@ func (s *Server) keepsRecords(group, topic string) bool {
 func (s *Server) disconnectClients() {
 	s.frontEnds.kafka.Disconnect()
 	s.frontEnds.sqs.Disconnect()
+	s.frontEnds.registryPort.Disconnect()
 }
 
 // The others are for Kafka's requests that describe the node. The described parts send such requests too.
@@ -51,6 +54,11 @@ func (s *Server) exchangeTraffic(ctx context.Context) routing.Traffic {
 func (s *Server) pushedTo(group, member string) (handler.Client, bool) {
 	holder, ok := s.frontEnds.push.Holder(group, member)
 	return handler.Client{ID: holder.Name, Host: holder.Caller.Host}, ok
+}
+
+// registryAnswerer implements handler.Broker.Registry.
+func (s *Server) registryAnswerer() func(context.Context, access.Caller, registering.Call) registering.Answer {
+	return s.frontEnds.registry.Answerer()
 }
 
 // sqsPort returns the port of SQSAddr, or 0 if there is none.

@@ -140,6 +140,7 @@ func (s *Server) serveClients() {
 		s.accept(l)
 	}
 	s.frontEnds.management.Serve(func(err error) { s.frontEnds.fail(fmt.Errorf("serve the management API: %w", err)) })
+	s.frontEnds.registryPort.Serve(func(err error) { s.frontEnds.fail(fmt.Errorf("serve the registry: %w", err)) })
 	s.frontEnds.sqs.Serve(func(err error) { s.frontEnds.fail(fmt.Errorf("serve SQS clients: %w", err)) })
 }
 

@@ -42,7 +42,7 @@ func (s *Server) open() error {
 		// Partitions, groups and transactions, and the work that follows them.
 		s.openCoordinator, s.openGuard, s.openReplicas, s.openBackground,
 		// Clients.
-		s.openKafka, s.openSQS, s.openAMQP,
+		s.openKafka, s.openSQS, s.openAMQP, s.openRegistry,
 		// Observers.
 		s.openStatus, s.openManagement, s.openAdmin,
 	} {

@@ -83,6 +83,11 @@ func (s *Server) Run(ctx context.Context) error {
 			s.logger.Warn("closed connections of SQS clients without an answer", "err", err)
 		}
 	})
+	answering.Go(func() {
+		if err := s.frontEnds.registryPort.Shutdown(grace); err != nil {
+			s.logger.Warn("closed connections of the schema registry without an answer", "err", err)
+		}
+	})
 	s.host.Drain()
 	s.stopAMQP(grace)
 	s.archive.PrepareStop(grace)
@@ -129,6 +134,7 @@ func (s *Server) startBackground(background context.Context, wg *sync.WaitGroup)
 	wg.Go(func() { s.loadDefinitions(background) })
 	wg.Go(func() { s.stage.whenReady(background, s.scheduler.Run) }) // a starting node replays old metadata
 	wg.Go(func() { s.stage.whenReady(background, s.lastHour.Run) })
+	wg.Go(func() { s.stage.whenReady(background, s.frontEnds.registry.Run) })
 	wg.Go(func() { s.frontEnds.push.Run(background) })
 	wg.Go(func() { s.frontEnds.amqp.Run(background) })
 }

@@ -11,10 +11,10 @@ import (
 	"balsa/server/config"
 )
 
-// openRegistry returns the schema registry of the settings, or nil. It sends no request.
+// outsideRegistry returns the schema registry of the settings, or nil. It sends no request.
 //
 //nolint:forbidigo // these files are settings, not data
-func openRegistry(c config.Schemas) (*schemas.Registry, error) {
+func outsideRegistry(c config.Schemas) (*schemas.Registry, error) {
 	if c.SchemaRegistry == "" || c.SchemaRegistry == config.NoAddress {
 		return nil, nil
 	}
@@ -49,7 +49,7 @@ func (s *Server) warnOfPlainSchedules(ctx context.Context) {
 	if len(s.stage.initial.Schedules) == 0 {
 		return
 	}
-	registry, err := openRegistry(s.config.Schemas)
+	registry, err := outsideRegistry(s.config.Schemas)
 	if err != nil {
 		s.logger.Warn("cannot look for the schemas of the configuration's schedules", "err", err)
 		return

@@ -224,7 +224,7 @@ func (s *Server) Close() error {
 		errs = errors.Join(errs, s.host.Close())
 	}
 	errs = errors.Join(errs, s.closeListeners(), s.frontEnds.sqs.Close(), s.frontEnds.admin.Close())
-	errs = errors.Join(errs, s.frontEnds.management.Close())
+	errs = errors.Join(errs, s.frontEnds.management.Close(), s.frontEnds.registryPort.Close())
 	s.guard.logins.Close()
 	if s.storage.lock != nil {
 		errs = errors.Join(errs, s.storage.lock.Close())

@@ -41,6 +41,7 @@ type serverCmd struct {
 	SQSListen        string `group:"Settings" name:"sqs-listen" placeholder:"HOST:PORT" help:"Address for clients of Amazon SQS, such as localhost:9324 (default: none)."`
 	AMQPListen       string `group:"Settings" name:"amqp-listen" placeholder:"HOST:PORT" help:"Address for clients of RabbitMQ (AMQP 0-9-1), such as localhost:5672 (default: none)."`
 	AMQPManagement   string `group:"Settings" name:"amqp-management-listen" placeholder:"HOST:PORT" help:"Address for the reading half of RabbitMQ's management API, such as localhost:15672 (default: none)."`
+	RegistryListen   string `group:"Settings" name:"registry-listen" placeholder:"HOST:PORT" help:"Address of the schema registry, such as localhost:8081 (default: none)."`
 	AdminListen      string `group:"Settings" placeholder:"HOST:PORT" help:"Address for probes, metrics and administrators, or none (default localhost:9292, if that is free)."`
 	Listeners        string `group:"Settings" placeholder:"NAME://HOST:PORT,..." help:"Several addresses for clients, in place of --listen; options follow, such as protocol=SASL_SSL and advertise=HOST:PORT."`
 	TLSCert          string `group:"Settings" name:"tls-cert" placeholder:"FILE" help:"Certificate chain in PEM: clients connect with TLS."`
@@ -285,7 +286,7 @@ func consoleURL(cfg config.Config, admin string) string {
 	return scheme + net.JoinHostPort(cmp.Or(host, "localhost"), port)
 }
 
-// logPlaces logs where the data and the web console are, and the addresses for SQS and AMQP.
+// logPlaces logs where the data and the web console are, and the addresses of the other front ends.
 func logPlaces(logger *slog.Logger, cfg config.Config, console string) {
 	dir, _ := filepath.Abs(cfg.DataDir)
 	places := []any{"data-dir", cmp.Or(dir, cfg.DataDir), "console", cmp.Or(console, "none")}
@@ -293,6 +294,7 @@ func logPlaces(logger *slog.Logger, cfg config.Config, console string) {
 		{"sqs-listen", cfg.SQSListen},
 		{"amqp-listen", cfg.AMQPListen},
 		{"amqp-management-listen", cfg.AMQPManagementListen},
+		{"registry-listen", cfg.RegistryListen},
 	} {
 		if l[1] != "" {
 			places = append(places, l[0], l[1])
@@ -323,7 +325,8 @@ func startError(cfg config.Config, err error) error {
 		hint = "see docs/archive.md"
 	case errors.Is(err, syscall.EADDRINUSE):
 		hint = "another process listens there, maybe another balsa; choose another address with " +
-			"--listen, --peer-listen, --sqs-listen, --amqp-listen, --amqp-management-listen or --admin-listen"
+			"--listen, --peer-listen, --sqs-listen, --amqp-listen, --amqp-management-listen, " +
+			"--registry-listen or --admin-listen"
 	case listens && unresolved && daemon.InImage(os.Environ()):
 		hint = "a listener's host must be a name of this container; without a host, as in :9092, it has all addresses"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):

@@ -155,6 +155,9 @@ const (
 	Owned = 10070 // DescribeClusterRequest, DescribeClusterResponse
 	// OnlyBindings narrows Owned to the bindings to the query's topic. It has no value.
 	OnlyBindings = 10071 // DescribeClusterRequest
+	// Registry is a registering.Call, and in the response a registering.Answer. Without a value it only
+	// asks whether there is a registry. If there is none, the response lacks the tag.
+	Registry = 10110 // DescribeClusterRequest, DescribeClusterResponse
 	// NodeState has no value in a request. The brokers of the response then have a nodestate.State as
 	// JSON, unless it is empty.
 	NodeState = 10060 // DescribeClusterRequest, DescribeClusterResponse.Brokers

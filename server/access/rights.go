@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/rules/registering"
 	"balsa/internal/wire"
 	"balsa/server/acl"
 	"balsa/server/cluster"
@@ -25,6 +26,10 @@ type Caller struct {
 	// rights of the caller and of the bindings' owners, so the caller may write to any topic.
 	Routed bool
 }
+
+// IsRegistry says whether the caller is the schema registry itself. A token can name any owner, so it does
+// not count.
+func (c *Caller) IsRegistry() bool { return c.Principal == registering.Principal && !c.Token }
 
 // Fields is the layout of a caller in calls between brokers.
 func (c *Caller) Fields(f *wire.Fields) {
@@ -73,7 +78,7 @@ func NewRights(c Caller, by *acl.Authorizer) *Rights {
 
 // May says whether the caller may run an operation on a resource.
 func (r *Rights) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
-	if r == nil || r.by == nil {
+	if r == nil || r.by == nil || r.caller.IsRegistry() {
 		return true
 	}
 	writes := op == kmsg.ACLOperationWrite || op == kmsg.ACLOperationDescribe

@@ -46,7 +46,7 @@ func (d *Decider) addPartitions(img *Image, l loads, t *kmsg.CreatePartitionsReq
 	if topic == nil {
 		return PartitionsAdded{}, failf(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	}
-	if topic.Internal() {
+	if topic.Protected() {
 		return PartitionsAdded{}, internalTopic(topic)
 	}
 	have, want := len(topic.Partitions), int(t.Count)

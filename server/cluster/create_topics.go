@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/registering"
 	"balsa/raft"
 )
 
@@ -58,6 +59,12 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 	}
 	if img.TopicsByName[t.Topic] != nil {
 		return nil, failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", t.Topic)
+	}
+	if t.Topic == registering.Topic {
+		var f *failure
+		if t, f = d.registryTopicRequest(img, t); f != nil {
+			return nil, f
+		}
 	}
 	if other := c.names.find(t.Topic); other != "" {
 		return nil, failf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", t.Topic, other)

@@ -139,7 +139,7 @@ func (d *Decider) topicToDelete(img *Image, version int16, w *kmsg.DeleteTopicsR
 		return TopicID{}, failf(kerr.UnknownTopicID, "This server does not host this topic ID.")
 	case t == nil:
 		return TopicID{}, failf(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
-	case t.Internal():
+	case t.Protected():
 		return TopicID{}, internalTopic(t)
 	}
 	return t.ID, nil

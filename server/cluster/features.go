@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/registering"
 	"balsa/raft"
 )
 
@@ -74,6 +75,7 @@ func SupportedFeatures() []Feature {
 		{FeatureMetadata, 7, 30, 30},
 		{featureMirror, 0, 1, 0},
 		{FeatureQueue, 0, queueing.SourcesLevel, queueing.SourcesLevel},
+		{registering.Feature, 0, 1, 0},
 		{FeatureSecurity, 0, OwnersLevel, 1},
 		{FeatureShare, 0, 1, 1},
 		{FeatureStreams, 0, 1, 1},
@@ -313,6 +315,8 @@ func (d *Decider) checkFeature(img *Image, u kmsg.UpdateFeaturesRequestFeatureUp
 		return refuse("The cluster's partitions may have archived segments, which brokers without this feature cannot find.")
 	case u.Feature == featureMirror:
 		return refuse("The cluster's topics may be mirrors, whose logs brokers without this feature cannot read.")
+	case u.Feature == registering.Feature:
+		return refuse("The cluster may have schemas, whose topic brokers without this feature do not protect.")
 	case u.Feature == FeatureQueue:
 		return refuse("The cluster's queues may have configs that brokers without this feature do not follow.")
 	case u.UpgradeType == upgradeFeature:

@@ -1,6 +1,10 @@
 package cluster
 
-import "github.com/twmb/franz-go/pkg/kerr"
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/rules/registering"
+)
 
 // OffsetsTopic is the name of the coordinator shards for clients. In Kafka, the topic with this
 // name stores what the shards store here. Clients can list, describe, reassign and read it. Its
@@ -65,12 +69,15 @@ func offsetsTopicConfig(name string) (value string, ok bool) {
 // only the throttle configs that reassignment tools set on every topic, and values that do not
 // change anything.
 func topicCheck(t *Topic) func(map[string]string) *failure {
+	if t.Name == registering.Topic {
+		return checkRegistryConfigs
+	}
 	if !t.Internal() {
 		return checkTopicConfigs
 	}
 	return func(configs map[string]string) *failure {
 		for _, name := range sortedKeys(configs) {
-			if name == "leader.replication.throttled.replicas" || name == "follower.replication.throttled.replicas" {
+			if isReplicaThrottle(name) {
 				continue
 			}
 			if fixed, ok := offsetsTopicConfig(name); !ok || fixed != configs[name] {
@@ -80,6 +87,14 @@ func topicCheck(t *Topic) func(map[string]string) *failure {
 		return checkTopicConfigs(configs)
 	}
 }
+
+func isReplicaThrottle(config string) bool {
+	return config == "leader.replication.throttled.replicas" || config == "follower.replication.throttled.replicas"
+}
+
+// Protected says whether the broker keeps its own state in the topic: the coordinator shards, or the schema
+// registry. Clients see such a topic as internal.
+func (t *Topic) Protected() bool { return t.Internal() || t.Name == registering.Topic }
 
 // internalTopic returns the error for changes of an internal topic.
 func internalTopic(t *Topic) *failure {

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/rules/registering"
 )
 
 // maxTopicNameLen is Kafka's limit in bytes. It follows from the longest directory name, 255 bytes,
@@ -19,10 +21,10 @@ func ValidateTopicName(name string) error {
 	return nil
 }
 
-// ReservedTopic says whether Kafka keeps internal state in a topic of this name.
+// ReservedTopic says whether Kafka or balsa keeps internal state in a topic of this name.
 func ReservedTopic(name string) bool {
 	switch name {
-	case OffsetsTopic, "__transaction_state", "__share_group_state", MetadataTopic:
+	case OffsetsTopic, "__transaction_state", "__share_group_state", MetadataTopic, registering.Topic:
 		return true
 	default:
 		return false

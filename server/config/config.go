@@ -24,6 +24,8 @@ type Config struct {
 	AMQPListen string `yaml:"amqp-listen" koanf:"amqp-listen"`                          // likewise for AMQP
 	// AMQPManagementListen is the host:port for the reading half of RabbitMQ's management API; empty: none.
 	AMQPManagementListen string `yaml:"amqp-management-listen" koanf:"amqp-management-listen"`
+	// RegistryListen is the host:port of the schema registry; empty: none.
+	RegistryListen string `yaml:"registry-listen" koanf:"registry-listen"`
 	// AMQPDefinitions is a file that RabbitMQ has exported. The node imports it at each start.
 	AMQPDefinitions  string `yaml:"amqp-definitions" koanf:"amqp-definitions" help:"File to import at each start, like RabbitMQ's load_definitions."`
 	SQSDiskEncrypted bool   `yaml:"sqs-disk-encrypted" koanf:"sqs-disk-encrypted" help:"Says that you have encrypted the disk, so that SQS queues may have SqsManagedSseEnabled. balsa itself encrypts nothing on disk."`

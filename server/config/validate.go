@@ -22,6 +22,9 @@ func (c *Config) Validate() error {
 	if c.AMQPManagementListen != "" {
 		v.address("amqp-management-listen", c.AMQPManagementListen, 0)
 	}
+	if c.RegistryListen != "" {
+		v.address("registry-listen", c.RegistryListen, 0)
+	}
 	if c.AMQPListen != "" {
 		v.address("amqp-listen", c.AMQPListen, 0)
 	}

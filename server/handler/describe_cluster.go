@@ -46,6 +46,7 @@ func (b *Broker) describeCluster(ctx context.Context, r *Request, req *kmsg.Desc
 	b.addOwned(ctx, r, &req.UnknownTags, resp)
 	b.addRouting(ctx, r, &req.UnknownTags, resp)
 	b.addTraffic(ctx, r, &req.UnknownTags, resp)
+	b.addRegistry(ctx, r, &req.UnknownTags, resp)
 	b.addActivity(ctx, r, &req.UnknownTags, resp)
 	for _, broker := range img.SortedBrokers() {
 		alive := b.Metadata.Alive(broker.ID)

@@ -112,7 +112,8 @@ func (b *Broker) describedTopic(
 	img *cluster.Image, t *cluster.Topic, first int32, most int,
 ) (answer kmsg.DescribeTopicPartitionsResponseTopic, end int32) {
 	answer = kmsg.NewDescribeTopicPartitionsResponseTopic()
-	answer.Topic, answer.TopicID, answer.IsInternal, answer.AuthorizedOperations = &t.Name, t.ClientID(), t.Internal(), topicOperations
+	answer.Topic, answer.TopicID, answer.IsInternal = &t.Name, t.ClientID(), t.Protected()
+	answer.AuthorizedOperations = topicOperations
 	first = min(first, int32(len(t.Partitions)))
 	end = int32(min(len(t.Partitions), int(first)+most))
 	answer.Partitions = make([]kmsg.DescribeTopicPartitionsResponseTopicPartition, 0, end-first)

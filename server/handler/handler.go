@@ -13,6 +13,7 @@ import (
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/nodestate"
+	"balsa/internal/rules/registering"
 	"balsa/internal/rules/routing"
 	"balsa/log"
 	"balsa/protocol"
@@ -189,6 +190,9 @@ type Broker struct {
 	Hurry func(topic cluster.TopicID, partition int32)
 	// SQSPort returns the port for clients of Amazon SQS, or 0 if there is none. May be nil.
 	SQSPort func() uint16
+	// Registry returns the function that answers calls of the schema registry, or nil if the cluster has
+	// none. May be nil.
+	Registry func() func(context.Context, access.Caller, registering.Call) registering.Answer
 
 	// Isolation knows whether this broker is in contact with its cluster. Nil: it always is.
 	Isolation kafkaerr.Isolation

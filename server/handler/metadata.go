@@ -182,7 +182,7 @@ func (b *Broker) requestedTopic(
 
 func (b *Broker) metadataTopic(img *cluster.Image, t *cluster.Topic, req *kmsg.MetadataRequest) kmsg.MetadataResponseTopic {
 	mt := kmsg.NewMetadataResponseTopic()
-	mt.Topic, mt.TopicID, mt.IsInternal = &t.Name, t.ClientID(), t.Internal()
+	mt.Topic, mt.TopicID, mt.IsInternal = &t.Name, t.ClientID(), t.Protected()
 	mt.AuthorizedOperations = operationsOmitted
 	if req.IncludeTopicAuthorizedOperations {
 		mt.AuthorizedOperations = topicOperations

@@ -146,7 +146,8 @@ func (r localReplica) produceFrom(from sender, b batch.Batch, v *partition.Verif
 	if from.rights != nil {
 		mayWrite = from.mayWrite
 	}
-	a, err := r.ProduceBy(partition.Sender{Client: from.clientID, MayWrite: mayWrite, OnFull: from.onFull}, b, v)
+	by := partition.Sender{Client: from.clientID, MayWrite: mayWrite, OnFull: from.onFull, Registry: from.registry}
+	a, err := r.ProduceBy(by, b, v)
 	if err != nil {
 		return nil, err // not a nil *partition.Append in a non-nil interface
 	}

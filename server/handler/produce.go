@@ -39,6 +39,7 @@ type producing struct {
 	img      *cluster.Image
 	req      *kmsg.ProduceRequest
 	clientID string
+	registry bool           // the client is the schema registry
 	rights   *access.Rights // nil: the client may do everything; used by startProduce only
 	began    time.Time
 	resp     *kmsg.ProduceResponse
@@ -78,7 +79,7 @@ func (b *Broker) startProduce(r *Request) *producing {
 	p := &producing{
 		broker: b, img: img, req: req, clientID: r.Caller.ClientID, rights: r.Rights, began: r.began, resp: newResponse[*kmsg.ProduceResponse](req),
 		deadline: time.Now().Add(produceWaitTime(req)), waiting: r.Waiting, election: electionWait{work: &r.work}, order: &r.session.order,
-		leaders: leaders{broker: b, origin: r.origin()},
+		leaders: leaders{broker: b, origin: r.origin()}, registry: r.Caller.IsRegistry(),
 	}
 	p.resp.Topics = make([]kmsg.ProduceResponseTopic, len(req.Topics))
 	refused := refuseProduce(req)
@@ -201,7 +202,7 @@ func (p *producing) propose(
 		}
 		verification = check.verification
 	}
-	from := sender{p.clientID, p.rights, onFull(&rp.UnknownTags)}
+	from := sender{p.clientID, p.rights, onFull(&rp.UnknownTags), p.registry}
 	return replica.produceFrom(from, batch.Batch(rp.Records), verification)
 }
 
@@ -210,6 +211,7 @@ type sender struct {
 	clientID string
 	rights   *access.Rights // nil: the client may do everything
 	onFull   queueing.OnFull
+	registry bool
 }
 
 // onFull reads the tagged fields of a batch. Only package queue asks for repeated records.

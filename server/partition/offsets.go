@@ -29,7 +29,11 @@ const (
 // archive. Errors are those of Fetch.
 func (p *Partition) ListOffset(timestamp int64, currentEpoch log.Epoch, readCommitted bool) (log.TimestampedOffset, error) {
 	none := log.TimestampedOffset{Timestamp: -1, Offset: -1, Epoch: -1}
-	_, l, err := p.leader(currentEpoch)
+	g, l, err := p.leader(currentEpoch)
+	if err == nil && p.isRegistryLog() {
+		// By this end the registry says that a schema does not exist. A deposed leader may lack the newest ones.
+		err = p.confirmLeadership(g, l)
+	}
 	if err != nil {
 		return none, err
 	}
@@ -132,12 +136,15 @@ func (p *Partition) epochEnd(epoch, current log.Epoch) (log.Epoch, log.Offset) {
 
 // DeleteRecords moves the log start offset of all replicas to before (-1: the high watermark) and
 // returns the new one. Disk space is freed in whole segments. Errors: OFFSET_OUT_OF_RANGE beyond
-// the high watermark, POLICY_VIOLATION from a mirror and if cleanup.policy is compact without delete,
-// NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT.
+// the high watermark, POLICY_VIOLATION from a mirror, from the log of the schema registry and if
+// cleanup.policy is compact without delete, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT.
 func (p *Partition) DeleteRecords(ctx context.Context, before log.Offset) (log.Offset, error) {
 	g, _, err := p.leader(-1)
 	if err != nil {
 		return -1, err
+	}
+	if p.isRegistryLog() {
+		return -1, errRegistryLog
 	}
 	if err := p.admitWriter(); err != nil {
 		return -1, err

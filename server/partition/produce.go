@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,8 +53,8 @@ type Produced struct {
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE,
 // INVALID_TIMESTAMP, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
-// KAFKA_STORAGE_ERROR, and POLICY_VIOLATION at a limit of package bounds, from a full queue and from
-// a mirror.
+// KAFKA_STORAGE_ERROR, and POLICY_VIOLATION at a limit of package bounds, from a full queue, from a
+// mirror and from the log of the schema registry.
 func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
 	return p.ProduceBy(Sender{}, b, v)
 }
@@ -63,6 +64,7 @@ type Sender struct {
 	Client   string                  // its id, for warnings about its records
 	MayWrite func(topic string) bool // nil: it may write to all topics
 	OnFull   queueing.OnFull
+	Registry bool // it is the schema registry
 }
 
 // ProduceBy is Produce for a client. It marks the records that pose as dead letters of topics to
@@ -70,7 +72,7 @@ type Sender struct {
 func (p *Partition) ProduceBy(from Sender, b batch.Batch, v *Verification) (*Append, error) {
 	return p.produce(b, v, produceOptions{
 		minSpace: raft.SpaceAmple, maxBytes: largestBatch(p.config.Load()),
-		mayWrite: from.MayWrite, client: from.Client, onFull: from.OnFull,
+		mayWrite: from.MayWrite, client: from.Client, onFull: from.OnFull, registry: from.Registry,
 	})
 }
 
@@ -96,6 +98,7 @@ type produceOptions struct {
 	maxBytes   int        // the largest batch
 	fromBroker bool       // a tick or dead letters: neither deduplicated nor counted as a new producer
 	tick       bool       // the batch is that of a schedule: see ProduceTick
+	registry   bool       // the client is the schema registry
 	// mayWrite says to which topics the client may write; nil: to all.
 	mayWrite func(topic string) bool
 	client   string // its id
@@ -109,6 +112,9 @@ func (p *Partition) produce(b batch.Batch, v *Verification, opts produceOptions)
 	g, l, err := p.leader(-1)
 	if err != nil {
 		return nil, err // check this first: validating the records takes time
+	}
+	if p.isRegistryLog() && !opts.registry {
+		return nil, errRegistryLog
 	}
 	if p.IsMirror() {
 		if err := p.admitWriter(); err != nil {
@@ -135,12 +141,17 @@ func (p *Partition) produce(b batch.Batch, v *Verification, opts produceOptions)
 // deposed leader lacks the batches that its successor has stored, so it sees a gap in the sequence
 // numbers where there is none. A producer would take that for a loss of acknowledged records.
 func (p *Partition) confirmRefusal(g *raft.Group, l raft.Leadership, refusal error) error {
+	return cmp.Or(p.confirmLeadership(g, l), refusal)
+}
+
+// confirmLeadership returns NOT_LEADER_OR_FOLLOWER unless a majority still follows this replica.
+func (p *Partition) confirmLeadership(g *raft.Group, l raft.Leadership) error {
 	ctx, cancel := context.WithTimeout(p.life, readyTimeout)
 	defer cancel()
 	if g.ConfirmLeadership(ctx, l.Epoch) != nil {
 		return fmt.Errorf("%w: this replica cannot confirm that it still leads", kerr.NotLeaderForPartition)
 	}
-	return refusal
+	return nil
 }
 
 // checkAndPropose validates a batch, checks its sequence numbers and its transaction, and proposes it.

@@ -67,7 +67,7 @@ func (q *Request) Plan(ctx context.Context) (*Plan, error) {
 		return nil, err
 	}
 	p, err := r.Plan(ctx, point, func(t *cluster.Topic) bool {
-		return t.Internal() || len(q.Topics) == 0 || slices.Contains(q.Topics, t.Name)
+		return t.Protected() || len(q.Topics) == 0 || slices.Contains(q.Topics, t.Name)
 	})
 	if errors.Is(err, ErrNoBackup) {
 		return nil, r.explainNoPoint(ctx, q.At)

@@ -13,11 +13,12 @@ import (
 
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/registering"
 )
 
-// InternalTopics returns the topics in which brokers keep the state of groups and transactions.
+// InternalTopics returns the topics in which brokers keep the state of groups and transactions, and schemas.
 func InternalTopics() []string {
-	return []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
+	return []string{"__consumer_offsets", "__transaction_state", "__share_group_state", registering.Topic}
 }
 
 // Topic is a topic in the cluster's metadata.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/atype"
+
+	"balsa/internal/rules/schemadef"
 )
 
 const (
@@ -31,19 +33,19 @@ type avroType struct {
 	children []*avroType // the types of the fields, the branches, or the one type of the elements
 }
 
-func compileAvro(files []source) (codec, error) {
+func compileAvro(files []schemadef.Source) (codec, error) {
 	var documents []any
 	for _, file := range files {
-		document, err := parseJSON([]byte(file.text))
+		document, err := schemadef.ParseJSON([]byte(file.Text))
 		if err == nil {
-			err = eachObject(document, 0, prepareAvro)
+			err = schemadef.EachObject(document, 0, prepareAvro)
 		}
 		if err != nil {
 			return nil, err
 		}
 		documents = append(documents, document)
 	}
-	linked := linkAvro(documents)
+	linked := schemadef.LinkAvro(documents)
 	first, err := compileLinkedAvro(linked[0])
 	if err != nil || len(linked) == 1 {
 		return first, err
@@ -72,8 +74,8 @@ func compileLinkedAvro(document any) (codec, error) {
 // because the library would also expand nested defaults without a limit.
 func prepareAvro(object map[string]any, _ int) error {
 	name, _ := object["name"].(string)
-	if namespace, _ := object["namespace"].(string); len(name)+len(namespace) > maxName {
-		return errLongName
+	if namespace, _ := object["namespace"].(string); len(name)+len(namespace) > schemadef.MaxName {
+		return schemadef.ErrLongName
 	}
 	for _, attribute := range []string{"doc", "aliases", "order", "default"} {
 		delete(object, attribute)
@@ -105,13 +107,13 @@ func prepareDecimal(object map[string]any) bool {
 	}
 	precision, _ := integer("precision")
 	scale, ok := integer("scale")
-	if !ok && object["scale"] != nil || precision < 1 || scale < 0 || scale > min(precision, maxDigits) {
+	if !ok && object["scale"] != nil || precision < 1 || scale < 0 || scale > min(precision, schemadef.MaxDigits) {
 		return false
 	}
 	if size, fixed := integer("size"); fixed && float64(precision) > (8*float64(size)-1)*math.Log10(2) {
 		return false
 	}
-	object["precision"], object["scale"] = min(precision, maxDigits), scale
+	object["precision"], object["scale"] = min(precision, schemadef.MaxDigits), scale
 	return true
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/avro/atype"
 
 	"balsa/internal/human"
+	"balsa/internal/rules/schemadef"
 )
 
 // avroReader writes Avro's binary encoding as JSON. The library's decoder has no limit for a whole
@@ -29,7 +30,7 @@ type avroReader struct {
 }
 
 func (c *avroCodec) decode(payload []byte, _ string) ([]byte, error) {
-	r := &avroReader{data: payload, limit: int(budgetFor(payload))}
+	r := &avroReader{data: payload, limit: int(schemadef.BudgetFor(payload))}
 	r.json = json.NewEncoder(&r.out)
 	r.json.SetEscapeHTML(false)
 	if c.omitsLength() {
@@ -84,8 +85,8 @@ func (r *avroReader) index(t *avroType, choices int) (int64, bool) {
 }
 
 func (r *avroReader) value(t *avroType, depth int) {
-	if depth > maxDepth {
-		r.fail(errTooDeep)
+	if depth > schemadef.MaxDepth {
+		r.fail(schemadef.ErrTooDeep)
 		return
 	}
 	switch t.Type {
@@ -116,7 +117,7 @@ func (r *avroReader) value(t *avroType, depth int) {
 		r.print(r.scalar(t))
 	}
 	if r.out.Len() > r.limit {
-		r.fail(errTooLarge)
+		r.fail(schemadef.ErrTooLarge)
 	}
 }
 
@@ -185,8 +186,8 @@ func (r *avroReader) scalar(t *avroType) any {
 func (r *avroReader) logicalBytes(t *avroType, data []byte) any {
 	switch {
 	case r.err != nil:
-	case t.isDecimal() && (len(data) > maxDigits*2/5 || t.Scale > maxDigits): // a byte holds 2.4 digits
-		r.fail(errLongNumber)
+	case t.isDecimal() && (len(data) > schemadef.MaxDigits*2/5 || t.Scale > schemadef.MaxDigits): // a byte holds 2.4 digits
+		r.fail(schemadef.ErrLongNumber)
 	case t.isDecimal():
 		return json.Number(avro.RatFromBytes(data, t.Scale).FloatString(t.Scale))
 	case t.isUUID():

@@ -18,14 +18,16 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/avro/atype"
 	"golang.org/x/text/encoding/charmap"
+
+	"balsa/internal/rules/schemadef"
 )
 
 func (c *avroCodec) encode(text []byte, _ string) ([]byte, error) {
-	value, err := parseJSON(text)
+	value, err := schemadef.ParseJSON(text)
 	if err != nil {
 		return nil, err
 	}
-	converter := avroConverter{left: budgetFor(text)}
+	converter := avroConverter{left: schemadef.BudgetFor(text)}
 	if value, err = converter.value(c.root, value, 0); err != nil {
 		return nil, err
 	}
@@ -43,13 +45,13 @@ func (c *avroCodec) encode(text []byte, _ string) ([]byte, error) {
 // avroConverter turns the JSON that avroReader writes into the values that the library encodes.
 // Unlike the library, it refuses an unknown field, which is usually a misspelt one.
 type avroConverter struct {
-	left      budget
+	left      schemadef.Budget
 	inDefault bool // the JSON is a default of the schema
 }
 
 func (c *avroConverter) value(t *avroType, value any, depth int) (any, error) {
 	text, isText := value.(string)
-	if err := c.left.spend(elementCost+len(text), depth); err != nil {
+	if err := c.left.Spend(schemadef.ElementCost+len(text), depth); err != nil {
 		return nil, err
 	}
 	object, isObject := value.(map[string]any)
@@ -87,7 +89,7 @@ func (c *avroConverter) value(t *avroType, value any, depth int) (any, error) {
 }
 
 func (c *avroConverter) record(t *avroType, object map[string]any, depth int) (any, error) {
-	c.left -= budget(len(object))
+	c.left -= schemadef.Budget(len(object))
 	result, unknown := map[string]any{}, maps.Clone(object)
 	var missing error
 	for i := range t.Fields {
@@ -115,12 +117,12 @@ func (c *avroConverter) record(t *avroType, object map[string]any, depth int) (a
 }
 
 func (c *avroConverter) fromDefault(t *avroType, text string, depth int) (any, error) {
-	value, err := parseJSON([]byte(text))
+	value, err := schemadef.ParseJSON([]byte(text))
 	if err != nil {
 		return nil, err
 	}
 	defer func(was bool) { c.inDefault = was }(c.inDefault)
-	c.inDefault, c.left = true, c.left-budget(len(text))
+	c.inDefault, c.left = true, c.left-schemadef.Budget(len(text))
 	return c.value(t, value, depth)
 }
 
@@ -133,7 +135,7 @@ func (c *avroConverter) union(t *avroType, value any, depth int) (any, error) {
 	}
 	var bare, rounded, tagged []attempt
 	object, _ := value.(map[string]any)
-	c.left -= budget(len(t.children))
+	c.left -= schemadef.Budget(len(t.children))
 	for _, branch := range t.children {
 		switch {
 		case branch.rounds(value) && !c.inDefault || branch.respells(value):
@@ -154,7 +156,7 @@ func (c *avroConverter) union(t *avroType, value any, depth int) (any, error) {
 	var failed error
 	for _, a := range attempts {
 		converted, err := c.value(a.branch, a.value, depth)
-		if err == nil || errors.Is(err, errTooLarge) {
+		if err == nil || errors.Is(err, schemadef.ErrTooLarge) {
 			return map[string]any{a.branch.tag: converted}, err
 		}
 		failed = err
@@ -249,7 +251,7 @@ func avroScalar(t *avroType, value any) (any, bool) {
 		if t.isDecimal() {
 			text += string(number)
 			isDecimal := strings.Trim(text, "0123456789+-.eE") == "" // big.Rat also reads 0x10 and 1/3
-			if !isDecimal || checkNumber(text) != nil || max(t.Scale, t.Size) > maxDigits {
+			if !isDecimal || schemadef.CheckNumber(text) != nil || max(t.Scale, t.Size) > schemadef.MaxDigits {
 				return nil, false
 			}
 			return new(big.Rat).SetString(text)

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/avro/atype"
+
+	"balsa/internal/rules/schemadef"
 )
 
 const (
@@ -61,7 +63,7 @@ func (a avroTime) format(n int64) (string, bool) {
 func (a avroTime) parse(text string) (int64, bool) {
 	at, err := time.Parse(a.layout, text)
 	if err != nil {
-		at, err = time.Parse(a.layout, asRFC3339(text))
+		at, err = time.Parse(a.layout, schemadef.AsRFC3339(text))
 	}
 	if err != nil || a.layout == "" {
 		return 0, false

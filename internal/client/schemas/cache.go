@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"balsa/internal/rules/schemadef"
 )
 
 const (
@@ -152,7 +154,7 @@ func (c *cache) finish(q query, scope string, a answer) {
 		full, _ := c.misses.Get(scope)
 		c.misses.Add(scope, now.Add(max(0, full.Sub(now))+missInterval))
 		c.allMisses = now.Add(max(0, c.allMisses.Sub(now)) + missInterval/missShares)
-		if errors.Is(a.err, errUnusable) {
+		if errors.Is(a.err, schemadef.ErrUnusable) {
 			a.expires = now.Add(unusableLifetime)
 		} else if old, ok := c.answers.Peek(q); ok && old.err == nil && !errors.Is(a.err, errNotFound) {
 			old.expires = a.expires

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 
 	"balsa/internal/client/schemas/schemastest"
+	"balsa/internal/rules/schemadef"
 )
 
 const (
@@ -46,14 +47,14 @@ func open(t testing.TB, fake *schemastest.Registry) *Registry {
 
 // withSchema returns a session in which topic t has schema 2, which may refer to an address.
 func withSchema(t testing.TB, format sr.SchemaType, text string) *Session {
-	address := map[sr.SchemaType]source{
-		sr.TypeAvro:     {"a", `{"type":"record","name":"shop.Address","fields":[{"name":"city","type":"string"}]}`},
-		sr.TypeProtobuf: {"shop/a.proto", proto3 + `package shop; message Address { string city = 1; }`},
-		sr.TypeJSON:     {"a.json", `{"required":["city"]}`},
+	address := map[sr.SchemaType]schemadef.Source{
+		sr.TypeAvro:     {Name: "a", Text: `{"type":"record","name":"shop.Address","fields":[{"name":"city","type":"string"}]}`},
+		sr.TypeProtobuf: {Name: "shop/a.proto", Text: proto3 + `package shop; message Address { string city = 1; }`},
+		sr.TypeJSON:     {Name: "a.json", Text: `{"required":["city"]}`},
 	}[format]
 	fake := new(schemastest.Registry)
-	fake.Add(address.name, format, address.text)
-	fake.Add("t-value", format, text, address.name)
+	fake.Add(address.Name, format, address.Text)
+	fake.Add("t-value", format, text, address.Name)
 	return open(t, fake).NewSession()
 }
 
@@ -211,8 +212,8 @@ func TestUndecodable(t *testing.T) {
 			{`{"type":"array","items":"null"}`, "\xfe\xff\xff\xff\x7f", "too large"},
 			{doubling(""), "\x30", "too large"},
 			{doubling(`,"default":{}`), "\x30", "too large"},
-			{avroList, strings.Repeat("\x02", maxDepth) + "\x00", "nested deeper"},
-			{`"int"` + strings.Repeat(" ", maxSchemaBytes), "", "larger than 1 MiB"},
+			{avroList, strings.Repeat("\x02", schemadef.MaxDepth) + "\x00", "nested deeper"},
+			{`"int"` + strings.Repeat(" ", schemadef.MaxSchemaBytes), "", "larger than 1 MiB"},
 			{strings.Repeat(" ", maxResponseBytes), "", "larger than 1 MiB"},
 		},
 		sr.TypeProtobuf: {
@@ -221,12 +222,12 @@ func TestUndecodable(t *testing.T) {
 			{protoOrder, "\x00\x10\x01", "wrong wire type"},
 			{wide, "\x00" + strings.Repeat("\x0a\x00", 100_000), "too large"},
 			{proto3 + `import "` + file + `"; message M {}`, "\x00", "not among the schema's references"},
-			{strings.Repeat("message M { /* } */", maxDepth+1), "\x00", "nested deeper"},
-			{proto3 + "message " + strings.Repeat("M", maxName+1) + "{}", "\x00", "name is longer"},
+			{strings.Repeat("message M { /* } */", schemadef.MaxDepth+1), "\x00", "nested deeper"},
+			{proto3 + "message " + strings.Repeat("M", schemadef.MaxName+1) + "{}", "\x00", "name is longer"},
 		},
 		sr.TypeJSON: {
 			{`{}`, "{", "not JSON"},
-			{`{}`, strings.Repeat("[", maxDepth+1) + strings.Repeat("]", maxDepth+1), "nested deeper"},
+			{`{}`, strings.Repeat("[", schemadef.MaxDepth+1) + strings.Repeat("]", schemadef.MaxDepth+1), "nested deeper"},
 		},
 	}, func(s *Session, payload string) error {
 		record := framed(2, payload)
@@ -235,7 +236,7 @@ func TestUndecodable(t *testing.T) {
 		}
 		return nil
 	})
-	deepest := framed(2, strings.Repeat("\x02", maxDepth-1)+"\x00")
+	deepest := framed(2, strings.Repeat("\x02", schemadef.MaxDepth-1)+"\x00")
 	if d := withSchema(t, sr.TypeAvro, avroList).Decode(t.Context(), deepest); d.ValueErr != nil {
 		t.Error(d.ValueErr)
 	}
@@ -276,7 +277,7 @@ func TestRefusedJSON(t *testing.T) {
 	})
 }
 
-// FuzzDecode also fails for a panic that contain has turned into an error.
+// FuzzDecode also fails for a panic that schemadef.Contain has turned into an error.
 func FuzzDecode(f *testing.F) {
 	for format, list := range examples() {
 		for _, e := range list {

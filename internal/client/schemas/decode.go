@@ -11,6 +11,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"balsa/internal/rules/schemadef"
 )
 
 // The first byte of a prefix or a header, and its length with the id that follows.
@@ -54,7 +56,7 @@ func (s *Session) KeyMatcher(ctx context.Context, text string) func(*kgo.Record)
 	if s == nil {
 		return nil
 	}
-	want, noJSON := parseJSON([]byte(text))
+	want, noJSON := schemadef.ParseJSON([]byte(text))
 	return func(record *kgo.Record) (bool, error) {
 		decoded, schema, err := s.decode(ctx, record, Key, record.Key)
 		if errors.Is(err, ErrUnavailable) {
@@ -63,7 +65,7 @@ func (s *Session) KeyMatcher(ctx context.Context, text string) func(*kgo.Record)
 		if schema == nil {
 			return false, nil
 		}
-		key, _ := parseJSON(decoded) // decode has written it
+		key, _ := schemadef.ParseJSON(decoded) // decode has written it
 		return key == text || noJSON == nil && reflect.DeepEqual(key, want), nil
 	}
 }
@@ -101,14 +103,14 @@ func (s *Session) decode(ctx context.Context, record *kgo.Record, part Part, dat
 	schema.Type = found.format
 	text, err := decodePayload(found.codec, &schema, frame, data)
 	if err != nil {
-		return data, nil, fmt.Errorf("%s: %w", schema, brief(err))
+		return data, nil, fmt.Errorf("%s: %w", schema, schemadef.Brief(err))
 	}
 	return text, new(schema), nil
 }
 
 // decodePayload decodes a key or a value, and sets the schema's Message and Doubt. rest follows the id.
 func decodePayload(c codec, schema *Schema, rest, data []byte) (text []byte, err error) {
-	defer contain(&err)
+	defer schemadef.Contain(&err)
 	file, isProtobuf := c.(*protobufCodec)
 	var candidates []protoreflect.FullName
 	if isProtobuf {
@@ -119,8 +121,8 @@ func decodePayload(c codec, schema *Schema, rest, data []byte) (text []byte, err
 	if schema.InHeader {
 		rest = data
 	}
-	if len(rest) > maxValueBytes {
-		return nil, errTooLarge
+	if len(rest) > schemadef.MaxValueBytes {
+		return nil, schemadef.ErrTooLarge
 	}
 	if isProtobuf {
 		return file.decodeFirst(candidates, rest, schema)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/rules/schemadef"
 )
 
 // Encoder writes keys or values with one schema. Safe for concurrent use.
@@ -96,7 +98,7 @@ func newEncoder(part Part, c codec, schema Schema) (*Encoder, error) {
 	}
 	if file, ok := c.(*protobufCodec); ok {
 		if frame, err = file.appendPath(frame, &schema, message); err != nil {
-			return nil, fmt.Errorf("%s: %w", schema, brief(err))
+			return nil, fmt.Errorf("%s: %w", schema, schemadef.Brief(err))
 		}
 	} else if message != "" {
 		return nil, fmt.Errorf("%s has no messages to choose from", schema)
@@ -136,7 +138,7 @@ func (e *Encoder) Encode(record *kgo.Record) error {
 	data := e.part.Of(record)
 	payload, err := e.encode(*data)
 	if err != nil {
-		return fmt.Errorf("the %s does not fit %s: %w", e.part, e.Schema, brief(err))
+		return fmt.Errorf("the %s does not fit %s: %w", e.part, e.Schema, schemadef.Brief(err))
 	}
 	// Readers would prefer an old header to the new prefix.
 	record.Headers = e.part.WithoutHeader(record.Headers)
@@ -165,6 +167,6 @@ func (p Part) WithoutHeader(headers []kgo.RecordHeader) []kgo.RecordHeader {
 }
 
 func (e *Encoder) encode(text []byte) (payload []byte, err error) {
-	defer contain(&err)
+	defer schemadef.Contain(&err)
 	return e.codec.encode(text, e.Schema.Message)
 }

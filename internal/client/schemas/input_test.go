@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"balsa/internal/rules/schemadef"
 )
 
 // readBack returns the JSON that is read from a written text, or "refused".
@@ -105,6 +107,6 @@ func TestJSONPatterns(t *testing.T) {
 	}
 	_, err := write(t, session(`^(?=a)(a|aa|\1)+\1$`), "", `"`+strings.Repeat("a", 200)+`!"`)
 	wantError(t, err, "too many steps")
-	_, err = write(t, session(`\u0020`+strings.Repeat("a", maxBacktrackingPattern)), "", `""`)
+	_, err = write(t, session(`\u0020`+strings.Repeat("a", schemadef.MaxBacktrackingPattern)), "", `""`)
 	wantError(t, err, "cannot be used")
 }

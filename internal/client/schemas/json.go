@@ -1,139 +1,17 @@
 package schemas
 
-import (
-	"errors"
-	"fmt"
-	"net/url"
-	"strings"
-	"sync"
-	"time"
+import "balsa/internal/rules/schemadef"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
-)
+// jsonCodec is the codec of a JSON Schema. Only writers validate, as in Confluent's clients.
+type jsonCodec struct{ validator *schemadef.Validator }
 
-const (
-	// jsonBase is the base of relative references. Nothing is loaded from there.
-	jsonBase = "registry://schemas/"
-	// maxSubschemas limits the compiler's time, which grows with the square of their number.
-	maxSubschemas = 10_000
-)
-
-// jsonCodec is the codec of a JSON Schema. Only writers validate, as in Confluent's clients, so
-// the first of them compiles the schema.
-type jsonCodec struct {
-	files []source
-
-	mu     sync.Mutex // guards all below
-	schema *jsonschema.Schema
-	err    error
-	// The running validation has this budget left, and has spent this time in backtracking patterns.
-	left     budget
-	matching time.Duration
+func (jsonCodec) decode(payload []byte, _ string) ([]byte, error) {
+	return schemadef.CompactJSON(payload)
 }
 
-func (c *jsonCodec) decode(payload []byte, _ string) ([]byte, error) { return compactJSON(payload) }
-
-func (c *jsonCodec) encode(text []byte, _ string) ([]byte, error) {
-	value, err := parseJSON(text)
-	if err != nil {
+func (c jsonCodec) encode(text []byte, _ string) ([]byte, error) {
+	if err := c.validator.Check(text); err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.left, c.matching = budgetFor(text), 0; c.schema == nil && c.err == nil {
-		c.schema, c.err = c.compile()
-	}
-	if c.err != nil {
-		return nil, fmt.Errorf("the schema %w: %w", errUnusable, c.err)
-	}
-	err = c.schema.Validate(value)
-	if invalid, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
-		for len(invalid.Causes) > 0 {
-			invalid = invalid.Causes[0]
-		}
-		err = errors.New(strings.TrimPrefix(invalid.Error(), "at '': "))
-	}
-	if err != nil {
-		return nil, err
-	}
-	return compactJSON(text)
+	return schemadef.CompactJSON(text)
 }
-
-// Validate implements jsonschema.SchemaExt. It charges for each subschema that is applied, because
-// a few references can describe exponential work. Only a panic ends a validation early; contain
-// recovers from it.
-func (c *jsonCodec) Validate(_ *jsonschema.ValidatorContext, value any) {
-	cost := elementCost
-	switch value := value.(type) {
-	case string:
-		cost += len(value) / 4
-	case []any:
-		cost += len(value)
-	case map[string]any:
-		cost += len(value)
-	}
-	if c.left.spend(cost, 0) != nil {
-		panic("the validation takes too many steps")
-	}
-}
-
-func (c *jsonCodec) compile() (*jsonschema.Schema, error) {
-	documents, subschemas := references{}, 0
-	for _, file := range c.files {
-		document, err := parseJSON([]byte(file.text))
-		if err != nil {
-			return nil, err
-		}
-		err = eachObject(document, 0, func(object map[string]any, path int) error {
-			if subschemas++; subschemas > maxSubschemas {
-				return fmt.Errorf("more than %d subschemas", maxSubschemas)
-			}
-			if id, _ := object["$id"].(string); max(path, len(id), len(file.name)) > maxName {
-				return errLongName
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-		documents[file.name] = document
-	}
-	compiler := jsonschema.NewCompiler()
-	compiler.DefaultDraft(jsonschema.Draft7) // as in Confluent's registry
-	compiler.UseLoader(documents)
-	compiler.UseRegexpEngine(c.compilePattern)
-	compiler.RegisterFormat(timeFormat("date-time", "", "2026-01-31T08:30:00Z"))
-	compiler.RegisterFormat(timeFormat("time", "2026-01-31T", "08:30:00Z"))
-	compiler.AssertVocabs()
-	compiler.RegisterVocabulary(&jsonschema.Vocabulary{
-		URL:     jsonBase + "budget",
-		Compile: func(*jsonschema.CompilerContext, map[string]any) (jsonschema.SchemaExt, error) { return c, nil },
-	})
-	if err := compiler.AddResource(jsonBase, documents[""]); err != nil {
-		return nil, err
-	}
-	return compiler.Compile(jsonBase)
-}
-
-// references are the only documents that a schema can load, by their names in the registry.
-type references map[string]any
-
-// Load implements jsonschema.URLLoader. The compiler has resolved a relative name against the $id
-// of a schema, so the longest name that ends the URL is meant.
-func (r references) Load(location string) (any, error) {
-	if plain, err := url.PathUnescape(location); err == nil {
-		location = plain
-	}
-	best := ""
-	for name := range r {
-		if strings.HasSuffix("/"+location, "/"+strings.Trim(name, "./#")) && len(name) > len(best) {
-			best = name
-		}
-	}
-	if best == "" {
-		return nil, errNoReference
-	}
-	return r[best], nil
-}
-
-var errNoReference = errors.New("not among the schema's references in the registry")

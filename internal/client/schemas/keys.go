@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/internal/rules/schemadef"
 )
 
 // KeyRoundTrips says whether the JSON of a decoded key is encoded to its stored bytes again. Other
@@ -33,8 +35,8 @@ func (s *Session) RestoreKey(ctx context.Context, topic string, record *kgo.Reco
 	if found == nil || !found.Same(schema) {
 		return false
 	}
-	was, _ := parseJSON(text) // decode has written it
-	is, err := parseJSON(record.Key)
+	was, _ := schemadef.ParseJSON(text) // decode has written it
+	is, err := schemadef.ParseJSON(record.Key)
 	if err != nil || !reflect.DeepEqual(was, is) {
 		return false
 	}

@@ -14,6 +14,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"balsa/internal/rules/schemadef"
 )
 
 const anyName = "google.protobuf.Any"
@@ -30,7 +32,7 @@ type protobufCodec struct {
 }
 
 func (c *protobufCodec) encode(text []byte, message string) ([]byte, error) {
-	if _, err := compactJSON(text); err != nil {
+	if _, err := schemadef.CompactJSON(text); err != nil {
 		return nil, err
 	}
 	kind, err := c.types.FindMessageByName(protoreflect.FullName(message))
@@ -59,7 +61,7 @@ func (c *protobufCodec) decode(payload []byte, message string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	meter := protobufMeter{c, budgetFor(payload)}
+	meter := protobufMeter{c, schemadef.BudgetFor(payload)}
 	if err := meter.message(kind.Descriptor(), payload, 1); err != nil {
 		return nil, err
 	}
@@ -72,8 +74,8 @@ func (c *protobufCodec) decode(payload []byte, message string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > int(budgetFor(payload)) {
-		return nil, errTooLarge
+	if len(text) > int(schemadef.BudgetFor(payload)) {
+		return nil, schemadef.ErrTooLarge
 	}
 	var compact bytes.Buffer // protojson varies its white space on purpose
 	err = json.Compact(&compact, text)
@@ -85,7 +87,7 @@ func (c *protobufCodec) decode(payload []byte, message string) ([]byte, error) {
 type protobufMeter struct {
 	*protobufCodec
 
-	left budget
+	left schemadef.Budget
 }
 
 // emptyCost estimates the size of a message with only default values.
@@ -93,7 +95,7 @@ func (c *protobufCodec) emptyCost(d protoreflect.MessageDescriptor) int {
 	if cost, ok := c.costs.Load(d); ok {
 		return cost.(int)
 	}
-	cost, fields := 2*elementCost, d.Fields()
+	cost, fields := 2*schemadef.ElementCost, d.Fields()
 	for i := range fields.Len() {
 		if cost++; !fields.Get(i).HasPresence() {
 			cost += len(fields.Get(i).Name()) + len(`"":""`) + enumLength(fields.Get(i), 0)
@@ -104,7 +106,7 @@ func (c *protobufCodec) emptyCost(d protoreflect.MessageDescriptor) int {
 }
 
 func (m *protobufMeter) message(d protoreflect.MessageDescriptor, data []byte, depth int) error {
-	if err := m.left.spend(m.emptyCost(d), depth); err != nil {
+	if err := m.left.Spend(m.emptyCost(d), depth); err != nil {
 		return err
 	}
 	if d.FullName() == anyName && len(data) > 0 {
@@ -141,7 +143,7 @@ func (m *protobufMeter) packedAny(data []byte, depth int) error {
 	if err != nil {
 		return fmt.Errorf("an Any holds %q, which the schema does not import", packed.GetTypeUrl())
 	}
-	m.left -= budget(len(data)) // each level copies its bytes
+	m.left -= schemadef.Budget(len(data)) // each level copies its bytes
 	return m.message(kind.Descriptor(), packed.GetValue(), depth+1)
 }
 
@@ -156,11 +158,11 @@ func (m *protobufMeter) field(f protoreflect.FieldDescriptor, got protowire.Type
 	case protowire.StartGroupType:
 		data, _ = protowire.ConsumeGroup(f.Number(), data)
 	}
-	if m.left -= budget(len(f.TextName())); f.Message() != nil {
+	if m.left -= schemadef.Budget(len(f.TextName())); f.Message() != nil {
 		return m.message(f.Message(), data, depth+1)
 	}
 	if want == protowire.BytesType {
-		return m.left.spend(elementCost+len(data), depth)
+		return m.left.Spend(schemadef.ElementCost+len(data), depth)
 	}
 	for len(data) > 0 {
 		length := protowire.ConsumeFieldValue(f.Number(), want, data)
@@ -168,7 +170,7 @@ func (m *protobufMeter) field(f protoreflect.FieldDescriptor, got protowire.Type
 			return protowire.ParseError(length)
 		}
 		number, _ := protowire.ConsumeVarint(data)
-		if err := m.left.spend(elementCost+enumLength(f, number), depth); err != nil {
+		if err := m.left.Spend(schemadef.ElementCost+enumLength(f, number), depth); err != nil {
 			return err
 		}
 		data = data[length:]

@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"balsa/internal/rules/schemadef"
 )
 
 // withStrictTimes returns a JSON text whose timestamps follow RFC 3339, which protojson demands. It
 // returns nil if that changes nothing.
 func (c *protobufCodec) withStrictTimes(d protoreflect.MessageDescriptor, text []byte) []byte {
-	value, err := parseJSON(text)
+	value, err := schemadef.ParseJSON(text)
 	if err != nil {
 		return nil
 	}
@@ -22,7 +24,7 @@ func (c *protobufCodec) withStrictTimes(d protoreflect.MessageDescriptor, text [
 	return text
 }
 
-// timeRewriter applies asRFC3339 to the timestamps in parsed JSON.
+// timeRewriter applies schemadef.AsRFC3339 to the timestamps in parsed JSON.
 type timeRewriter struct {
 	*protobufCodec
 
@@ -37,7 +39,7 @@ func (r *timeRewriter) message(d protoreflect.MessageDescriptor, value any) any 
 	}
 	switch value := value.(type) {
 	case string:
-		if strict := asRFC3339(value); d.FullName() == timestampName && strict != value {
+		if strict := schemadef.AsRFC3339(value); d.FullName() == timestampName && strict != value {
 			r.changed = true
 			return strict
 		}

@@ -2,8 +2,8 @@
 // serializers, for Avro, Protobuf and JSON Schema. It reads schemas from a registry with
 // Confluent's API, and never writes to it.
 //
-// Schemas and records come from strangers: limits.go bounds their size, their depth and the work
-// that they cause, and a schema loads no file and no URL. Plain records cause no request.
+// Schemas and records come from strangers: package schemadef bounds their size, their depth and the
+// work that they cause. Plain records cause no request.
 package schemas
 
 import (
@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/internal/human"
+	"balsa/internal/rules/schemadef"
 )
 
 // PasswordVariable is the environment variable with the password of the registry's user.
@@ -43,7 +44,13 @@ type Registry struct {
 // ErrUnavailable means that the registry could not be asked.
 var ErrUnavailable = errors.New("the schema registry is unavailable")
 
-var errNotFound = errors.New("not in the schema registry")
+var (
+	errNotFound       = errors.New("not in the schema registry")
+	errSchemaTooLarge = fmt.Errorf("%w: larger than %d MiB with its references",
+		schemadef.ErrUnusable, schemadef.MaxSchemaBytes>>20)
+)
+
+const maxResponseBytes = 4 << 20
 
 // New returns a Registry. It sends no request.
 func New(c Config) (*Registry, error) {
@@ -117,7 +124,7 @@ func explain(err error) error {
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("%w: %w", ErrUnavailable, failed.Err)
 	}
-	return fmt.Errorf("ask the schema registry: %w", brief(err))
+	return fmt.Errorf("ask the schema registry: %w", schemadef.Brief(err))
 }
 
 func explainResponse(resp *sr.ResponseError) error {
@@ -162,7 +169,7 @@ func (r *Registry) load(ctx context.Context, q query) (a answer) {
 	}
 	a = answer{id: found.ID, format: found.Type.String(), size: files.size}
 	if a.codec, err = compile(ctx, found.Type, files.list); err != nil {
-		return answer{err: fmt.Errorf("%w: %w", errUnusable, brief(err))}
+		return answer{err: fmt.Errorf("%w: %w", schemadef.ErrUnusable, schemadef.Brief(err))}
 	}
 	return a
 }
@@ -189,27 +196,24 @@ func (r *Registry) loadUsage(ctx context.Context, q query) (a answer) {
 	return a
 }
 
-// source is the text of a schema, and the name by which other schemas refer to it.
-type source struct{ name, text string }
-
 // sources collects a schema and its references. A schema comes after the schemas that it uses.
 type sources struct {
 	client *sr.Client
 	seen   map[sr.SchemaReference]bool
-	list   []source
+	list   []schemadef.Source
 	size   int
 }
 
 func (s *sources) add(ctx context.Context, name string, schema sr.Schema) error {
-	if s.size += len(name) + len(schema.Schema); s.size > maxSchemaBytes {
+	if s.size += len(name) + len(schema.Schema); s.size > schemadef.MaxSchemaBytes {
 		return errSchemaTooLarge
 	}
 	for _, ref := range schema.References {
 		if s.seen[ref] {
 			continue
 		}
-		if s.seen[ref] = true; len(s.seen) > maxReferences {
-			return fmt.Errorf("%w: more than %d references", errUnusable, maxReferences)
+		if s.seen[ref] = true; len(s.seen) > schemadef.MaxReferences {
+			return fmt.Errorf("%w: more than %d references", schemadef.ErrUnusable, schemadef.MaxReferences)
 		}
 		// Old records outlive the soft deletion of their schemas.
 		found, err := s.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
@@ -223,7 +227,7 @@ func (s *sources) add(ctx context.Context, name string, schema sr.Schema) error 
 			return err
 		}
 	}
-	s.list = append(s.list, source{name, schema.Schema})
+	s.list = append(s.list, schemadef.Source{Name: name, Text: schema.Schema})
 	return nil
 }
 
@@ -234,13 +238,13 @@ type codec interface {
 }
 
 // compile returns the codec of the last of the files.
-func compile(ctx context.Context, format sr.SchemaType, files []source) (c codec, err error) {
-	defer contain(&err)
+func compile(ctx context.Context, format sr.SchemaType, files []schemadef.Source) (c codec, err error) {
+	defer schemadef.Contain(&err)
 	switch format {
 	case sr.TypeProtobuf:
 		return compileProtobuf(ctx, files)
 	case sr.TypeJSON:
-		return &jsonCodec{files: files}, nil
+		return jsonCodec{schemadef.NewValidator(files)}, nil
 	}
 	return compileAvro(files)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/internal/client/schemas/schemastest"
+	"balsa/internal/rules/schemadef"
 )
 
 // withClock runs a test on a fake clock, with schema 1 in a registry.
@@ -110,12 +111,12 @@ func TestUnknownIDs(t *testing.T) {
 func TestCacheIsBounded(t *testing.T) {
 	withClock(t, func(t *testing.T, fake *schemastest.Registry, s *Session) {
 		for range 6 {
-			id := fake.Add("s", sr.TypeAvro, `"int"`+strings.Repeat(" ", maxSchemaBytes-5))
+			id := fake.Add("s", sr.TypeAvro, `"int"`+strings.Repeat(" ", schemadef.MaxSchemaBytes-5))
 			if err := read(t, s, id); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if n := s.registry.cache.answers.Len(); n != maxCachedBytes/maxSchemaBytes {
+		if n := s.registry.cache.answers.Len(); n != maxCachedBytes/schemadef.MaxSchemaBytes {
 			t.Errorf("%d schemas are cached", n)
 		}
 	})
@@ -124,7 +125,7 @@ func TestCacheIsBounded(t *testing.T) {
 func TestReferenceLimit(t *testing.T) {
 	withClock(t, func(t *testing.T, fake *schemastest.Registry, s *Session) {
 		var id int
-		for range maxReferences { // each version refers to the one before
+		for range schemadef.MaxReferences { // each version refers to the one before
 			id = fake.Add("t-value", sr.TypeAvro, `"int"`, "t-value")
 		}
 		if err := read(t, s, id); err != nil {

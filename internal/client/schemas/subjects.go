@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"balsa/internal/rules/schemadef"
 )
 
 // RecordSubjects returns the subjects named TOPIC-RECORD, by Confluent's TopicRecordNameStrategy,
@@ -31,7 +33,7 @@ func (s *Session) Subjects(ctx context.Context, topic string) (subjects []string
 	}
 	for _, subject := range []string{Key.Subject(topic), Value.Subject(topic)} {
 		switch found := s.ask(ctx, query{subject: subject}, subject); {
-		case found.err == nil || errors.Is(found.err, errUnusable):
+		case found.err == nil || errors.Is(found.err, schemadef.ErrUnusable):
 			subjects = append(subjects, subject)
 		case !errors.Is(found.err, errNotFound):
 			return subjects, fmt.Errorf("subject %s: %w", subject, found.err)

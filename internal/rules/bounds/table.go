@@ -34,6 +34,7 @@ const (
 	Users
 	Quotas
 	ClientMetrics
+	Schemas
 	RequestWork
 	Offsets
 	Members
@@ -139,6 +140,10 @@ var table = [end]Bound{
 	ClientMetrics: {
 		Name: "subscriptions to client metrics", Scope: inCluster, All: 3 * mib, Bytes: true,
 		Undivided: true, Remedy: "Remove subscriptions that are not needed",
+	},
+	Schemas: {
+		Name: "schemas, their versions and configs", Scope: inCluster, All: 600 * mib, Bytes: true,
+		Remedy: "Delete versions that no record needs, for good",
 	},
 	RequestWork: {
 		Name: "configs and partitions to check", Scope: "in one request", All: 18 * mib, Bytes: true,

@@ -7,6 +7,7 @@ import (
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/lease"
+	"balsa/internal/rules/recoveryplan"
 	"balsa/internal/rules/schedule"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -17,9 +18,8 @@ import (
 // that its last backup of them lacks, and that other groups know. The new cluster begins far beyond
 // them.
 const (
-	versionMargin  = 1 << 20
-	producerMargin = 1 << 24
-	epochMargin    = 1 << 12
+	versionMargin = 1 << 20
+	epochMargin   = 1 << 12
 )
 
 // restoredImage returns the metadata of a new cluster with some topics of an old one. It has no id
@@ -28,7 +28,7 @@ func restoredImage(
 	old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft.NodeID, hasArchive bool,
 ) *cluster.Image {
 	image, empty := *old, cluster.NewImage()
-	image.Version, image.NextProducer = old.Version+versionMargin, old.NextProducer+producerMargin
+	image.Version, image.NextProducer = old.Version+versionMargin, old.NextProducer+recoveryplan.ProducerMargin
 	image.Brokers, image.Unregistered = empty.Brokers, empty.Unregistered
 	image.Topics, image.TopicsByName, image.BrokerConfigs = empty.Topics, empty.TopicsByName, empty.BrokerConfigs
 	defaults := maps.Clone(old.BrokerConfigs[raft.NoNode])

@@ -198,7 +198,7 @@ func keysOf(image *cluster.Image, s queueing.Subject) (keys []key) {
 	id := digestOf(s.Group)
 	for _, name := range distinct.Of(s.Topics) {
 		t := image.TopicsByName[name]
-		if t == nil || t.Internal() {
+		if t == nil || t.Protected() {
 			return nil
 		}
 		keys = append(keys, key{t.ID, id})

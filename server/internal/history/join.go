@@ -69,7 +69,7 @@ func join(image *cluster.Image, guard *bounds.Guard, reports []report) *round {
 	}
 	topics := make(map[cluster.TopicID]topicReport, len(image.Topics))
 	for id, t := range image.Topics {
-		if t.Internal() {
+		if t.Protected() {
 			continue
 		}
 		whole, ok := wholeTopic(t, leaders)

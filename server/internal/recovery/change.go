@@ -7,14 +7,11 @@ import (
 	"slices"
 
 	"balsa/internal/archive/lease"
+	"balsa/internal/rules/recoveryplan"
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/cluster"
 )
-
-// producerMargin is the number of producer ids that a recovery of the metadata skips. Partitions may know
-// ids that only the lost nodes had allocated, and would take a new producer's batches for duplicates.
-const producerMargin = 1 << 24
 
 // change is the part of a recovery that the metadata records.
 type change struct {
@@ -62,7 +59,7 @@ func (n *node) commit(ctx context.Context, c *change) (_ uint64, err error) {
 // records returns the records of a change. The lost nodes are unregistered, so new topics avoid them. They
 // stay in the assignments, so each partition gets its replicas back when they join with empty disks.
 func (c *change) records(image *cluster.Image) []cluster.Record {
-	records := []cluster.Record{cluster.ProducerIDsAllocated{Next: image.NextProducer + producerMargin}}
+	records := []cluster.Record{cluster.ProducerIDsAllocated{Next: image.NextProducer + recoveryplan.ProducerMargin}}
 	for _, id := range c.Lost {
 		if !image.Unregistered[id] {
 			records = append(records, cluster.BrokerUnregistered{ID: id})

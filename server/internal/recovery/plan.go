@@ -15,10 +15,6 @@ import (
 	"balsa/server/partition"
 )
 
-// termMargin is added to the latest known term. Clients and other groups may know later ones, which the
-// lost nodes have reached.
-const termMargin = 1 << 12
-
 // replicas are the remains of one group, by node.
 type replicas map[raft.NodeID]*partition.Remains
 
@@ -130,7 +126,7 @@ func (s *survey) plan(empty bool) *plan {
 			byGroup[remains.Group][id], p.term = remains, max(p.term, remains.Term)
 		}
 	}
-	p.term += termMargin
+	p.term += recoveryplan.TermMargin
 	for _, t := range s.image.SortedTopics() {
 		for n, placed := range t.Partitions {
 			id := raft.GroupID{Topic: t.ID, Partition: int32(n)}

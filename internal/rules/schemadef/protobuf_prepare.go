@@ -1,4 +1,4 @@
-package schemas
+package schemadef
 
 import (
 	"slices"
@@ -49,14 +49,16 @@ func asEdition2023(text string) string {
 
 // prepareProtobuf removes from a file what protocompile refuses and Confluent's registry accepts.
 // It returns the names of the map entries that the text spells out as messages.
-func prepareProtobuf(file *descriptorpb.FileDescriptorProto) (spelledOut []protoreflect.FullName, err error) {
+func prepareProtobuf(
+	file *descriptorpb.FileDescriptorProto, keepOptions bool,
+) (spelledOut []protoreflect.FullName, err error) {
 	if file.GetEdition() == descriptorpb.Edition_EDITION_2024 {
 		file.Edition, file.OptionDependency = descriptorpb.Edition_EDITION_2023.Enum(), nil
 	}
-	dropOptions(file)
+	dropOptions(file, keepOptions)
 	err = walk.DescriptorProtos(file, func(name protoreflect.FullName, element proto.Message) error {
-		if len(name) > maxName {
-			return errLongName
+		if len(name) > MaxName {
+			return ErrLongName
 		}
 		if message, ok := element.(*descriptorpb.DescriptorProto); ok {
 			for _, entry := range markMapEntries(message) {
@@ -67,15 +69,16 @@ func prepareProtobuf(file *descriptorpb.FileDescriptorProto) (spelledOut []proto
 		if field, ok := element.(*descriptorpb.FieldDescriptorProto); ok && field.JsonName == nil {
 			field.JsonName = new(camelCase(field.GetName()))
 		}
-		dropOptions(element)
+		dropOptions(element, keepOptions)
 		return nil
 	})
 	return spelledOut, err
 }
 
-// dropOptions removes the options of a text that change neither the encoding nor the JSON. The
-// registry does not check them, so they may be unknown here or lack their import.
-func dropOptions(element proto.Message) {
+// dropOptions removes the options of a text that change neither the encoding nor the JSON. Confluent's
+// registry does not check them, so they may be unknown here or lack their import. With keep it removes
+// only map_entry, which protocompile refuses in a text.
+func dropOptions(element proto.Message, keep bool) {
 	m := element.ProtoReflect()
 	field := m.Descriptor().Fields().ByName("options")
 	if !m.Has(field) {
@@ -88,15 +91,22 @@ func dropOptions(element proto.Message) {
 	list, kept := options.Mutable(options.Descriptor().Fields().ByName("uninterpreted_option")).List(), 0
 	for i := range list.Len() {
 		option, _ := list.Get(i).Message().Interface().(*descriptorpb.UninterpretedOption)
-		switch optionName(option) {
-		case "default", "json_name", "packed", "allow_alias", "features", "features.field_presence",
-			"features.enum_type", "features.repeated_field_encoding", "features.utf8_validation",
-			"features.message_encoding", "features.json_format":
+		if name := optionName(option); affectsEncoding(name) || keep && name != "map_entry" {
 			list.Set(kept, list.Get(i))
 			kept++
 		}
 	}
 	list.Truncate(kept)
+}
+
+func affectsEncoding(option string) bool {
+	switch option {
+	case "default", "json_name", "packed", "allow_alias", "features", "features.field_presence",
+		"features.enum_type", "features.repeated_field_encoding", "features.utf8_validation",
+		"features.message_encoding", "features.json_format":
+		return true
+	}
+	return false
 }
 
 // featureHolder is implemented by the options of all elements.

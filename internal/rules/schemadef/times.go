@@ -1,4 +1,4 @@
-package schemas
+package schemadef
 
 import (
 	"cmp"
@@ -12,9 +12,9 @@ var writtenTime = regexp.MustCompile(
 	`(?i)^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?` +
 		`(?: ?(Z|UTC)| ?([+-]\d\d)(?::?(\d\d))?(?: [A-Z]{3,5})?)?$`)
 
-// asRFC3339 rewrites a time such as "2026-01-31 08:00+02" with a T, seconds, and a zone such as
+// AsRFC3339 rewrites a time such as "2026-01-31 08:00+02" with a T, seconds, and a zone such as
 // +02:00. It adds neither a date nor a zone, and returns other texts as they are.
-func asRFC3339(text string) string {
+func AsRFC3339(text string) string {
 	parts := writtenTime.FindStringSubmatch(text)
 	if parts == nil {
 		return text

@@ -1,4 +1,4 @@
-package schemas
+package schemadef
 
 import (
 	"maps"
@@ -8,16 +8,18 @@ import (
 	"github.com/twmb/avro/atype"
 )
 
+const avroError = "error" // a record by another name
+
 // avroDefinitions has the definitions of named types in parsed JSON, by their full names. In each,
 // all names are full names, and the named types within it are replaced by their names.
 type avroDefinitions map[string]map[string]any
 
-// linkAvro joins a schema, which is the last document, with its references. The library's cache
+// LinkAvro joins a schema, which is the last document, with its references. The library's cache
 // cannot do so, because it refuses a second definition of a name.
 //
 // References can lead to several versions of one type. Confluent's Java client then takes the first
 // version and its Python client the last, so the result has a document for each of them.
-func linkAvro(documents []any) []any {
+func LinkAvro(documents []any) []any {
 	first, last := avroDefinitions{}, avroDefinitions{}
 	var root any
 	for i, document := range documents {
@@ -44,17 +46,9 @@ func (all avroDefinitions) collect(node any, namespace string) any {
 	if name, ok := node.(string); ok {
 		return avroReference{name, namespace}
 	}
-	object, _ := node.(map[string]any)
-	name, named := object["name"].(string)
-	kind, _ := object["type"].(string)
-	if !named || kind != atype.Record && kind != avroError && kind != atype.Enum && kind != atype.Fixed {
+	name, namespace, named := avroName(node, namespace)
+	if !named {
 		return mapAvroTypes(node, func(child any) any { return all.collect(child, namespace) })
-	}
-	if own, ok := object["namespace"].(string); ok {
-		namespace = own
-	}
-	if dot := strings.LastIndexByte(name, '.'); dot >= 0 {
-		namespace, name = name[:dot], name[dot+1:]
 	}
 	definition, _ := mapAvroTypes(node, func(child any) any { return all.collect(child, namespace) }).(map[string]any)
 	definition["name"], definition["namespace"] = name, namespace
@@ -63,6 +57,24 @@ func (all avroDefinitions) collect(node any, namespace string) any {
 		all[full] = definition
 	}
 	return avroReference{name: full}
+}
+
+// avroName returns the name and the namespace of a node that defines a type. Other nodes keep the
+// enclosing namespace.
+func avroName(node any, enclosing string) (name, namespace string, ok bool) {
+	object, _ := node.(map[string]any)
+	name, ok = object["name"].(string)
+	kind, _ := object["type"].(string)
+	if !ok || kind != atype.Record && kind != avroError && kind != atype.Enum && kind != atype.Fixed {
+		return "", enclosing, false
+	}
+	if dot := strings.LastIndexByte(name, '.'); dot >= 0 {
+		return name[dot+1:], name[:dot], true
+	}
+	if own, ok := object["namespace"].(string); ok {
+		return name, own, true
+	}
+	return name, enclosing, true
 }
 
 // expand replaces the first reference to each named type by its definition.
@@ -74,8 +86,11 @@ func (all avroDefinitions) expand(node any, defined map[string]bool) any {
 				full = "." + reference.name
 			}
 		}
-		if all[full] == nil || defined[full] || isAvroPrimitive(reference.name) {
+		if all[full] == nil || isAvroPrimitive(reference.name) {
 			return strings.TrimPrefix(reference.name, ".")
+		}
+		if defined[full] {
+			return strings.TrimPrefix(full, ".")
 		}
 		defined[full], node = true, all[full]
 	}

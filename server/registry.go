@@ -1,0 +1,42 @@
+package server
+
+import (
+	"fmt"
+	"time"
+
+	"balsa/internal/rules/registering"
+	"balsa/server/access"
+	"balsa/server/internal/registry"
+)
+
+// openRegistry creates the schema registry, and opens its sockets if it has an address.
+func (s *Server) openRegistry() error {
+	s.frontEnds.registry = registry.New(registry.Config{
+		Listens: s.config.RegistryListen != "",
+		Client:  s.Client(access.Caller{Principal: registering.Principal, Host: "/127.0.0.1", ClientID: "registry"}),
+		Image:   s.machine.Image, WaitVersion: s.machine.WaitVersion, Confirm: s.contact.Confirm,
+		Rights: s.newRights(), Audit: s.guard.audit, Bounds: s.bounds, Now: time.Now, Logger: s.logger,
+	})
+	if s.config.RegistryListen == "" {
+		return nil
+	}
+	gate, err := s.gate()
+	if err != nil {
+		return fmt.Errorf("registry-listen: %w", err)
+	}
+	port := registry.Port{Identify: gate.Identify, Lasts: gate.Lasts, Anonymous: gate.Anonymous}
+	if port.TLS, err = s.httpTLS(); err != nil {
+		return fmt.Errorf("registry-listen: %w", err)
+	}
+	if port.Sockets, err = listen(s.platform, s.config.RegistryListen, s.logger); err != nil {
+		return fmt.Errorf("registry-listen: %w", err)
+	}
+	if gate.Open && !(&clientListener{sockets: port.Sockets}).isLocal() {
+		s.logger.Warn(openToStrangers, "addresses", []string{s.config.RegistryListen})
+	}
+	s.frontEnds.registryPort = s.frontEnds.registry.Server(port)
+	return nil
+}
+
+// RegistryAddr returns the address of the schema registry; empty without config.RegistryListen.
+func (s *Server) RegistryAddr() string { return s.frontEnds.registryPort.Addr() }
