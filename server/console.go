@@ -29,6 +29,7 @@ func (s *Server) console() (*console.Console, error) {
 		OtherConnections: s.status.ClientsOfOthers, Strangers: s.newAudit(), Isolation: s.contact,
 		Publish: s.frontEnds.amqp.PublishOne,
 		Outage:  outages.of, ReadOnly: s.config.ConsoleReadOnly,
+		OwnRegistry: func() bool { return s.registryAnswerer() != nil },
 	}
 	if s.needsLogin() {
 		people, err := s.newLogin(c.Strangers)

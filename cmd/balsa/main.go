@@ -25,6 +25,7 @@ import (
 	"balsa/cmd/balsa/internal/mirrorcmd"
 	"balsa/cmd/balsa/internal/queuecmd"
 	"balsa/cmd/balsa/internal/recordcmd"
+	"balsa/cmd/balsa/internal/schemacmd"
 )
 
 // rootCmd is the whole command line. Each command lives in the file or the package that bears its name.
@@ -37,7 +38,8 @@ type rootCmd struct {
 	Schedule     queuecmd.ScheduleCmd `cmd:"" help:"Send messages to queues at the times of cron lines."`
 	Exchange     exchangecmd.Cmd      `cmd:"" help:"Create and bind the exchanges that route messages of AMQP."`
 	Policy       exchangecmd.Policy   `cmd:"" help:"Give arguments to all queues and exchanges of AMQP that match a pattern."`
-	Import       exchangecmd.Import   `cmd:"" help:"Take over the definitions of another broker."`
+	Schema       schemacmd.Cmd        `cmd:"" help:"List, show, register, check and delete schemas."`
+	Import       importCmd            `cmd:"" help:"Take over the definitions of a RabbitMQ, or the schemas of a registry."`
 	Mirror       mirrorcmd.Cmd        `cmd:"" help:"Copy Kafka or another balsa with the same offsets, to move in or to keep a standby."`
 	Group        groupCmd             `cmd:"" help:"List, describe, reset and delete consumer groups."`
 	Cluster      clusterCmd           `cmd:"" help:"Show the health of a cluster; add, drain and remove nodes."`
@@ -58,6 +60,12 @@ type rootCmd struct {
 	Completion  completionCmd `cmd:"" help:"Print a script that completes command lines in a shell."`
 	Complete    completeCmd   `cmd:"" hidden:"" help:"Print the words that can come next."`
 	ShowVersion versionFlag   `name:"version" help:"Print the version."`
+}
+
+// importCmd is `balsa import`.
+type importCmd struct {
+	RabbitMQ exchangecmd.ImportCmd `cmd:"" name:"rabbitmq" help:"Take over the definitions of a RabbitMQ."`
+	Registry schemacmd.ImportCmd   `cmd:"" help:"Copy another schema registry, with the same ids and versions."`
 }
 
 func main() {

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Schemas are the settings of the schema registry. Only the console uses it.
+// Schemas name a schema registry that the console uses in place of the built-in one.
 type Schemas struct {
-	SchemaRegistry             string `yaml:"schema-registry" koanf:"schema-registry" help:"URL of a schema registry, with which the console reads and writes Avro, Protobuf and JSON Schema."`
+	SchemaRegistry             string `yaml:"schema-registry" koanf:"schema-registry" help:"URL of another schema registry, with which the console reads and writes records."`
 	SchemaRegistryUser         string `yaml:"schema-registry-user" koanf:"schema-registry-user" help:"User at the schema registry."`
 	SchemaRegistryPasswordFile string `yaml:"schema-registry-password-file" koanf:"schema-registry-password-file" help:"File with the password of schema-registry-user."`
 	SchemaRegistryCAFile       string `yaml:"schema-registry-ca-file" koanf:"schema-registry-ca-file" help:"Certificate of the schema registry's CA; without it, the system's."`

@@ -53,8 +53,10 @@ type Config struct {
 	// Strangers gets a line for each request that the console refuses by itself. The brokers note
 	// the refusals by ACLs. May be nil.
 	Strangers *access.Audit
-	// Schemas decodes and encodes the messages that have a schema. May be nil.
+	// Schemas decodes and encodes the messages that have a schema. Nil: the cluster's own registry does.
 	Schemas *schemas.Registry
+	// OwnRegistry says whether the cluster has a schema registry. Nil: it has none.
+	OwnRegistry func() bool
 	// ACLs says that the cluster enforces ACLs. People then get only the schemas of their topics.
 	ACLs bool
 	// OwnHost says whether a name is one of this broker's. It matters only without Login, see
@@ -143,6 +145,8 @@ func (c *Console) routes() http.Handler {
 		"GET /topics/{topic}/groups":     (*visit).readers,
 		"GET /topics/{topic}/traffic":    (*visit).traffic,
 		"GET /topics/{topic}/configs":    (*visit).configs,
+		"GET /schemas":                   (*visit).subjects,
+		"GET /schemas/describe":          (*visit).describeSubject,
 		"GET /users":                     (*visit).users,
 		"GET /acls":                      (*visit).acls,
 		"GET /connections":               (*visit).connections,

@@ -24,13 +24,17 @@ const registryWait = 1500 * time.Millisecond
 
 // registry returns the visit's session with the schema registry, or nil.
 func (v *visit) registry() *schemas.Session {
-	if v.schemas != nil || v.config.Schemas == nil {
+	registry := v.config.Schemas
+	if v.schemas != nil || registry == nil && !v.hasOwnRegistry() {
 		return v.schemas
 	}
-	if v.schemas = v.config.Schemas.NewSession(); v.r.Method != http.MethodPost {
+	if registry == nil {
+		registry = schemas.Builtin(v.cluster) // it checks the rights of the person itself
+	}
+	if v.schemas = registry.NewSession(); v.r.Method != http.MethodPost {
 		v.schemas.MaxWait = registryWait
 	}
-	if v.config.ACLs {
+	if v.config.ACLs && !v.schemas.Builtin() {
 		v.schemas.MayUse = func(ctx context.Context, topics []string) (bool, error) {
 			return v.mayAny(ctx, topics, 1<<kmsg.ACLOperationRead|1<<kmsg.ACLOperationWrite)
 		}

@@ -71,6 +71,8 @@ type loader func(context.Context, query) answer
 
 // cache keeps the registry's answers, and decides when the registry is asked.
 type cache struct {
+	idsLag bool // a new id may take a moment to reach all nodes of the registry
+
 	mu      sync.Mutex // guards all below
 	answers *simplelru.LRU[query, answer]
 	size    int
@@ -82,7 +84,7 @@ type cache struct {
 }
 
 func newCache() *cache {
-	c := &cache{loads: map[query]*load{}}
+	c := &cache{idsLag: true, loads: map[query]*load{}}
 	// NewLRU fails only for a size below 1.
 	c.answers, _ = simplelru.NewLRU(maxCached, func(_ query, a answer) { c.size -= a.size })
 	c.misses, _ = simplelru.NewLRU[string, time.Time](maxCached, nil)
@@ -125,7 +127,7 @@ func (c *cache) start(q query, scope string, now time.Time, ask loader) (*load, 
 	}
 	l := &load{began: now, probe: c.outage.err != nil, done: make(chan struct{})}
 	c.loads[q] = l
-	mayBeNew := q.subject == "" && now.Sub(full) > time.Minute
+	mayBeNew := c.idsLag && q.subject == "" && now.Sub(full) > time.Minute
 	go func() {
 		defer close(l.done)
 		ctx, cancel := context.WithTimeout(context.Background(), loadTimeout)

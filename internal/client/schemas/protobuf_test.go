@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
 	"github.com/twmb/franz-go/pkg/sr"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
@@ -13,10 +15,16 @@ import (
 // serialized returns a schema as a descriptor in base64, after a change.
 func serialized(t *testing.T, text string, change func(*descriptorpb.FileDescriptorProto)) string {
 	t.Helper()
-	file, err := parseProtobuf("a.proto", text)
+	handler := reporter.NewHandler(nil)
+	tree, err := parser.Parse("a.proto", strings.NewReader(text), handler)
 	if err != nil {
 		t.Fatal(err)
 	}
+	parsed, err := parser.ResultFromAST(tree, false, handler)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := parsed.FileDescriptorProto()
 	change(file)
 	raw, _ := proto.Marshal(file)
 	return base64.StdEncoding.EncodeToString(raw)

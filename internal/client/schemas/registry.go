@@ -1,6 +1,6 @@
 // Package schemas converts keys and values between JSON and the wire format of Confluent's
 // serializers, for Avro, Protobuf and JSON Schema. It reads schemas from a registry with
-// Confluent's API, and never writes to it.
+// Confluent's API: the cluster's own, or another. Only API changes a registry.
 //
 // Schemas and records come from strangers: package schemadef bounds their size, their depth and the
 // work that they cause. Plain records cause no request.
@@ -37,8 +37,10 @@ type Config struct {
 
 // Registry is the client of a schema registry, with a cache. Safe for concurrent use.
 type Registry struct {
-	client *sr.Client
-	cache  *cache
+	config  Config // with its Transport
+	builtin bool   // it is the cluster's own
+	client  *sr.Client
+	cache   *cache
 }
 
 // ErrUnavailable means that the registry could not be asked.
@@ -50,7 +52,10 @@ var (
 		schemadef.ErrUnusable, schemadef.MaxSchemaBytes>>20)
 )
 
-const maxResponseBytes = 4 << 20
+const (
+	maxResponseBytes = 4 << 20
+	deniedCode       = 40301 // the user lacks a right
+)
 
 // New returns a Registry. It sends no request.
 func New(c Config) (*Registry, error) {
@@ -84,7 +89,8 @@ func New(c Config) (*Registry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the client: %w", err)
 	}
-	return &Registry{client: client, cache: newCache()}, nil
+	c.URL = strings.TrimRight(c.URL, "/")
+	return &Registry{config: c, client: client, cache: newCache()}, nil
 }
 
 // limitedBodies limits the size of responses, which package sr reads whole.
@@ -131,6 +137,9 @@ func explainResponse(resp *sr.ResponseError) error {
 	switch resp.ErrorCode {
 	case sr.ErrSubjectNotFound.Code, sr.ErrVersionNotFound.Code, sr.ErrSchemaNotFound.Code:
 		return errNotFound
+	}
+	if resp.ErrorCode == deniedCode {
+		return fmt.Errorf("the schema registry refuses it: %w", schemadef.Brief(errors.New(resp.Message)))
 	}
 	status := fmt.Sprint(resp.StatusCode, " ", http.StatusText(resp.StatusCode))
 	switch resp.StatusCode {

@@ -2,8 +2,11 @@ package connect
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/client/schemas"
@@ -11,7 +14,7 @@ import (
 
 // Registry is embedded by the commands that use a schema registry.
 type Registry struct {
-	SchemaRegistry             string `group:"Schema registry" env:"BALSA_SCHEMA_REGISTRY" placeholder:"URL" help:"Registry for Avro, Protobuf and JSON Schema (default: that of the profile; none: raw bytes)."`
+	SchemaRegistry             string `group:"Schema registry" env:"BALSA_SCHEMA_REGISTRY" placeholder:"URL" help:"Schema registry (default: the profile's, or else the cluster's own; none: raw bytes)."`
 	SchemaRegistryUser         string `group:"Schema registry" env:"BALSA_SCHEMA_REGISTRY_USER" placeholder:"USER" help:"User at the registry."`
 	SchemaRegistryPasswordFile string `group:"Schema registry" env:"BALSA_SCHEMA_REGISTRY_PASSWORD_FILE" placeholder:"FILE" help:"File with that user's password."`
 	SchemaRegistryCAFile       string `group:"Schema registry" env:"BALSA_SCHEMA_REGISTRY_CA_FILE" placeholder:"FILE" help:"Certificate of the registry's CA (default: the system's)."`
@@ -75,12 +78,18 @@ func OpenRegistry(use ProfileRegistry) (*schemas.Registry, error) {
 	return nil, cli.Usagef(hint, "--schema-registry: %w", err)
 }
 
-// Schemas returns the command's session with its registry, or nil if it has none.
-func (r *Registry) Schemas(c *Connection) (*schemas.Session, error) {
+// Schemas returns the command's session with its registry: that of the flags or the profile, or else the
+// one of the client's cluster. It is nil if there is none.
+func (r *Registry) Schemas(ctx context.Context, c *Connection, client kmsg.Requestor) (*schemas.Session, error) {
 	use, err := r.RegistryInUse(c)
 	if err != nil {
 		return nil, err
 	}
 	registry, err := OpenRegistry(use)
+	if err == nil && registry == nil && r.SchemaRegistry != NoRegistry {
+		ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+		defer cancel()
+		registry, err = schemas.FindBuiltin(ctx, client)
+	}
 	return registry.NewSession(), err
 }

@@ -12,12 +12,8 @@ import (
 	"balsa/protocol/queue"
 )
 
-// Import is `balsa import`.
-type Import struct {
-	RabbitMQ rabbitMQCmd `cmd:"" name:"rabbitmq" help:"Take over the definitions of a RabbitMQ."`
-}
-
-type rabbitMQCmd struct {
+// ImportCmd is `balsa import rabbitmq`.
+type ImportCmd struct {
 	connect.Connection
 	cli.Format
 	File   string      `arg:"" help:"Exported definitions in JSON; - is standard input."`
@@ -26,7 +22,7 @@ type rabbitMQCmd struct {
 }
 
 // Help is shown below the flags.
-func (c *rabbitMQCmd) Help() string {
+func (c *ImportCmd) Help() string {
 	return "The file comes from `rabbitmqctl export_definitions` or the management UI. " + `It has no messages.
 The export of a single virtual host goes to --vhost, or else to the one that it names, or else to /.
 rabbitmqctl does not export internal exchanges; the management UI does.
@@ -38,7 +34,7 @@ code is 1 if something is refused.`
 }
 
 // Run imports the file.
-func (c *rabbitMQCmd) Run(ctx context.Context, std *cli.Streams) error {
+func (c *ImportCmd) Run(ctx context.Context, std *cli.Streams) error {
 	plan, err := cli.Interruptible(ctx, func() (*rabbitmq.Plan, error) { return c.read(std) })
 	if err != nil {
 		return cli.Usagef("", "read the definitions: %w", err)
@@ -64,7 +60,7 @@ func (c *rabbitMQCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return err
 }
 
-func (c *rabbitMQCmd) read(std *cli.Streams) (*rabbitmq.Plan, error) {
+func (c *ImportCmd) read(std *cli.Streams) (*rabbitmq.Plan, error) {
 	input := std.In
 	if c.File != "-" {
 		file, err := os.Open(c.File)

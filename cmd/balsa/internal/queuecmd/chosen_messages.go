@@ -114,7 +114,7 @@ func (c *chosenMessages) run(ctx context.Context, std *cli.Streams, action messa
 func (c *chosenMessages) find(
 	ctx context.Context, std *cli.Streams, q *queueClient,
 ) (_ []queue.ID, failed []changedMessage, _ error) {
-	session, err := c.Schemas(&c.Connection)
+	session, err := c.Schemas(ctx, &c.Connection, q.kafka)
 	if err != nil {
 		return nil, nil, err
 	}

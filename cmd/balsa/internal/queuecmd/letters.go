@@ -60,17 +60,17 @@ func (c *deadLettersCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	session, err := c.Schemas(&c.Connection)
-	if err != nil {
-		return err
-	}
-	decoder := recordcmd.NewDecoder(session, std)
-	defer decoder.Finish()
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
 	defer done()
+	session, err := c.Schemas(ctx, &c.Connection, q.kafka)
+	if err != nil {
+		return err
+	}
+	decoder := recordcmd.NewDecoder(session, std)
+	defer decoder.Finish()
 	letters, err := q.letters(ctx, std, c.Name, filter)
 	if err != nil {
 		return err

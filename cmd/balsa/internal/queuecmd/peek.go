@@ -63,17 +63,17 @@ func (c *peekCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	session, err := c.Schemas(&c.Connection)
-	if err != nil {
-		return err
-	}
-	decoder := recordcmd.NewDecoder(session, std)
-	defer decoder.Finish()
 	q, err := dialQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
 	defer q.close()
+	session, err := c.Schemas(ctx, &c.Connection, q.kafka)
+	if err != nil {
+		return err
+	}
+	decoder := recordcmd.NewDecoder(session, std)
+	defer decoder.Finish()
 	search.HasKey, search.OnDenied = session.KeyMatcher(ctx, search.Key), warnDenied(std)
 	found, err := q.Find(ctx, c.Name, search, c.Max+1)
 	if err != nil {

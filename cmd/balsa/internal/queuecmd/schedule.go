@@ -189,12 +189,12 @@ type scheduleRunCmd struct {
 
 // Run sends the schedule's message.
 func (c *scheduleRunCmd) Run(ctx context.Context, std *cli.Streams) error {
-	session, err := c.Schemas(&c.Connection)
-	if err != nil {
-		return err
-	}
 	return c.act(ctx, std, func(limited context.Context, q *queueClient, s queue.Schedule) (string, error) {
-		_, err := q.RunSchedule(limited, s.Queue, s.Name)
+		session, err := c.Schemas(ctx, &c.Connection, q.kafka)
+		if err != nil {
+			return "", err
+		}
+		_, err = q.RunSchedule(limited, s.Queue, s.Name)
 		if err == nil {
 			recordcmd.WarnOfSchemas(ctx, std, session, s.Queue, plainSchedule)
 		}

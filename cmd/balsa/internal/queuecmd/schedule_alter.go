@@ -44,11 +44,11 @@ func (c *scheduleAlterCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	session, err := c.Schemas(&c.Connection)
-	if err != nil {
-		return err
-	}
 	return c.act(ctx, std, func(limited context.Context, q *queueClient, found queue.Schedule) (string, error) {
+		session, err := c.Schemas(ctx, &c.Connection, q.kafka)
+		if err != nil {
+			return "", err
+		}
 		s, err := c.altered(&found, headers)
 		if err != nil {
 			return "", err

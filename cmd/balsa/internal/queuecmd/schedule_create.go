@@ -126,16 +126,16 @@ func (c *ScheduleCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	session, err := c.Schemas(&c.Connection)
-	if err != nil {
-		return err
-	}
-	recordcmd.WarnOfSchemas(ctx, std, session, s.Queue, plainSchedule)
 	q, ctx, done, err := limitedQueues(ctx, &c.Connection)
 	if err != nil {
 		return err
 	}
 	defer done()
+	session, err := c.Schemas(ctx, &c.Connection, q.kafka)
+	if err != nil {
+		return err
+	}
+	recordcmd.WarnOfSchemas(ctx, std, session, s.Queue, plainSchedule)
 	var replaced queue.Schedule
 	did, err := "created", q.CreateSchedule(ctx, s)
 	switch {

@@ -92,14 +92,14 @@ func (c *sendCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if err := producer.LoadSchemas(ctx, std, &c.Connection, c.SchemaFlags); err != nil {
-		return err
-	}
 	q, err := dialQueues(ctx, &c.Connection, options...)
 	if err != nil {
 		return err
 	}
 	defer q.close()
+	if err := producer.LoadSchemas(ctx, std, &c.Connection, q.kafka, c.SchemaFlags); err != nil {
+		return err
+	}
 	if err := c.check(ctx, q, c.due != "" || c.Priority != "" || c.TTL != nil); err != nil {
 		return err
 	}

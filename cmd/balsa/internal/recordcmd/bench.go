@@ -85,18 +85,19 @@ func (o *options) prepare(ctx context.Context, std *cli.Streams, topic *topicFla
 	ours := o.Topic == ""
 	if ours {
 		o.Topic = fmt.Sprintf("bench-%d", time.Now().UnixMilli())
-	} else {
-		session, err := topic.Schemas(&o.Connection)
-		if err != nil {
-			return nil, err
-		}
-		WarnOfSchemas(ctx, std, session, o.Topic, "the bench writes random bytes")
 	}
 	cluster, limited, done, err := o.Operate(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
+	if !ours {
+		session, err := topic.Schemas(ctx, &o.Connection, cluster.Client)
+		if err != nil {
+			return nil, err
+		}
+		WarnOfSchemas(ctx, std, session, o.Topic, "the bench writes random bytes")
+	}
 	_, err = cluster.CreateTopic(limited, operator.TopicSpec{Partitions: topic.Partitions, Replicas: topic.Replicas, Configs: configs}, o.Topic)
 	if err != nil && (ours || !errors.Is(err, kerr.TopicAlreadyExists)) {
 		return nil, fmt.Errorf("create topic %s: %w", o.Topic, err)

@@ -40,6 +40,8 @@ type ConsumeCmd struct {
 	IdleTimeout time.Duration `kong:"-"` // see consumeLoop
 	// Stalled is called when records do not come from the archive. The reader goes on waiting. May be nil.
 	Stalled func(error) `kong:"-"`
+
+	connected func(*kgo.Client) error // runs before the first record; may be nil
 }
 
 // warnOfStall returns a ConsumeCmd.Stalled that prints a warning.
@@ -65,11 +67,11 @@ Examples:
 // Run prints records until --exit or --max ends it. Without these flags an interrupt is the usual
 // end, and no failure.
 func (c *ConsumeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	session, err := c.Schemas(&c.Connection)
-	if err != nil {
+	decoder := NewDecoder(nil, std)
+	c.connected = func(client *kgo.Client) (err error) {
+		decoder.session, err = c.Schemas(ctx, &c.Connection, client)
 		return err
 	}
-	decoder := NewDecoder(session, std)
 	defer decoder.Finish()
 	print, err := c.printer(ctx, decoder)
 	if err != nil {
@@ -119,6 +121,11 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 	// After leave, Close starts a goroutine that it does not wait for. Its last poll can block that goroutine.
 	defer client.AllowRebalance()
 	defer client.Close()
+	if c.connected != nil {
+		if err := c.connected(client); err != nil {
+			return err
+		}
+	}
 	loop := consumeLoop{
 		client: client, out: out, print: print, progress: progress, group: c.Group != "",
 		left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout, outage: c.newOutage(client, progress),

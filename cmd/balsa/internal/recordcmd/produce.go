@@ -92,15 +92,15 @@ func (c *ProduceCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if err := c.LoadSchemas(ctx, std, &c.Connection, c.SchemaFlags); err != nil {
-		return err
-	}
 	c.OnlyRecords = true
 	client, err := c.Dial(ctx, append(options, kgo.AllowAutoTopicCreation(), kgo.RecordPartitioner(newPartitioner()))...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
+	if err := c.LoadSchemas(ctx, std, &c.Connection, client, c.SchemaFlags); err != nil {
+		return err
+	}
 	tally := NewTally()
 	partitions, err := c.checkTopic(ctx, std, client, tally)
 	if err != nil {

@@ -60,8 +60,9 @@ func (e *partEncoder) encode(record *kgo.Record, was partEncoding, source string
 	return nil
 }
 
-// warnPlain says once that a part is sent without a schema. Values always get the warning, because
-// nothing connects a subject that is named RECORD with its topics. Plain keys are common.
+// warnPlain says once that a part is sent without a schema. With a registry that the user has named,
+// values always get the warning: nothing connects a subject that is named RECORD with its topics. Plain keys
+// are common.
 func (e *partEncoder) warnPlain(key []byte) {
 	if e.session == nil || e.warnedPlain || e.part == schemas.Key && !bytes.HasPrefix(key, []byte("{")) {
 		return
@@ -72,7 +73,7 @@ func (e *partEncoder) warnPlain(key []byte) {
 	case len(others) > 0:
 		e.warnf("%[1]ss are sent without a schema, although %[2]s has the subjects %[3]s; "+
 			"choose one with --%[1]s-subject", e.part, e.topic, schemas.ListSubjects(others))
-	case e.part == schemas.Value:
+	case e.part == schemas.Value && !e.session.Builtin(): // there, most topics have no schema
 		e.warnf("the registry has no subject %s: values are sent as they are; --value-subject names another", e.subject)
 	}
 }

@@ -21,21 +21,24 @@ type SchemaFlags struct {
 	KeyMessage   string `group:"Schema registry" placeholder:"NAME" help:"Protobuf message of keys (default: first)."`
 }
 
-const registryHint = "check the registry and --schema-registry, and try again"
+const (
+	registryHint   = "check the registry, and try again; `--schema-registry none` sends the bytes as they are"
+	noRegistryHint = "start the nodes with --registry-listen, or name another registry with --schema-registry"
+)
 
 // LoadSchemas asks the registry, if there is one, for the latest schemas of the topic. From then
 // on, Record encodes with them.
 func (c *ProduceCmd) LoadSchemas(
-	ctx context.Context, std *cli.Streams, conn *connect.Connection, flags SchemaFlags,
+	ctx context.Context, std *cli.Streams, conn *connect.Connection, client *kgo.Client, flags SchemaFlags,
 ) error {
-	session, err := flags.Schemas(conn)
+	session, err := flags.Schemas(ctx, conn, client)
 	switch {
 	case err != nil:
 		return err
 	case session == nil && flags.KeyMessage+flags.ValueMessage != "":
-		return cli.Usagef("", "--key-message and --value-message need --schema-registry")
+		return cli.Usagef(noRegistryHint, "--key-message and --value-message need a schema registry")
 	case session == nil && flags.KeySubject+flags.ValueSubject != "":
-		return cli.Usagef("", "--key-subject and --value-subject need --schema-registry")
+		return cli.Usagef(noRegistryHint, "--key-subject and --value-subject need a schema registry")
 	}
 	load := func(part schemas.Part, subject, message string) (e *partEncoder, err error) {
 		e = &partEncoder{
