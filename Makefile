@@ -93,8 +93,8 @@ testcontainers: ## start the image with Testcontainers for Go, Java and Python (
 packages-test: ## install each package in a throwaway copy of this machine and use it (needs root)
 	deploy/test.sh
 
-run: build ## serve on localhost:9092, SQS clients on :9324, AMQP on :5672, probes and metrics on :9292, data in ./data
-	./bin/balsa server --sqs-listen localhost:9324 --amqp-listen localhost:5672
+run: build ## serve Kafka on localhost:9092, SQS on :9324, AMQP on :5672, schemas on :8081, the console on :9292; data in ./data
+	./bin/balsa server --sqs-listen localhost:9324 --amqp-listen localhost:5672 --registry-listen localhost:8081
 
 # For each package. Go's ten minutes are too short for a slow machine.
 TIMEOUT ?= 1h

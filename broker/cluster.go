@@ -20,7 +20,7 @@ import (
 // Cluster is one or more running brokers. Its methods are safe for concurrent use.
 type Cluster struct {
 	servers []*server.Server
-	tls     bool // for clients of SQS and AMQP
+	tls     bool // for clients of SQS, AMQP and the schema registry
 	stop    context.CancelCauseFunc
 	ended   chan error // has the result of each server
 	remove  string     // temporary directory; may be empty
@@ -100,6 +100,9 @@ func (c *Cluster) open(o *options, node int32, peers []config.Peer) (*server.Ser
 	if o.amqp {
 		cfg.AMQPListen = "127.0.0.1:0"
 	}
+	if o.registry {
+		cfg.RegistryListen = "127.0.0.1:0"
+	}
 	for _, change := range o.settings {
 		change(&cfg)
 	}
@@ -143,6 +146,9 @@ func (c *Cluster) Addresses() []string {
 // SQS returns the endpoint URL for clients of Amazon SQS; empty without the option [SQS]. Any
 // credentials and region will do, unless Settings turned authentication on.
 func (c *Cluster) SQS() string { return c.url("http", c.servers[0].SQSAddr()) }
+
+// Registry returns the URL of the schema registry; empty without the option [Registry].
+func (c *Cluster) Registry() string { return c.url("http", c.servers[0].RegistryAddr()) }
 
 // AMQP returns the URL for clients of RabbitMQ; empty without the option [AMQP]. Any user and
 // password will do, unless Settings turned authentication on.

@@ -15,6 +15,7 @@ type options struct {
 	dir      string
 	sqs      bool
 	amqp     bool
+	registry bool
 	topics   []server.Topic
 	logger   *slog.Logger
 	settings []func(*config.Config)
@@ -41,6 +42,9 @@ func SQS() Option { return func(o *options) { o.sqs = true } }
 
 // AMQP lets every broker serve clients of RabbitMQ as well, see [Cluster.AMQP].
 func AMQP() Option { return func(o *options) { o.amqp = true } }
+
+// Registry lets every broker serve the schema registry as well, see [Cluster.Registry].
+func Registry() Option { return func(o *options) { o.registry = true } }
 
 // Logger gets the log of the brokers. Without it, Start prints the end of the log if the test fails,
 // and Open discards it.

@@ -14,7 +14,7 @@ sed -E -i '
 	/^<!-- checkout -->$/,/^<!-- \/checkout -->$/d
 	/^\$ (make test|export PATH=\$PWD\/bin)/d
 	s/^You need Go .*/Start a server:/
-	s/^\$ make run.*/$ balsa server --sqs-listen localhost:9324 --amqp-listen localhost:5672/
+	s/^\$ make run.*/$ balsa server --sqs-listen localhost:9324 --amqp-listen localhost:5672 --registry-listen localhost:8081/
 	s/ `make run` does that\.//
 	s#scripts/cluster\.sh#balsa-cluster#g
 ' README.md docs/*.md

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # A balsa cluster on this machine, for trying and testing. Each node has its own process, data directory and log file.
 #
-#   scripts/cluster.sh up [--nodes N] [--base-port P] [--dir D] [--secure] [--sqs] [--amqp] [--management] [-- SERVER FLAGS...]
+#   scripts/cluster.sh up [--nodes N] [--base-port P] [--dir D] [--secure] [--sqs] [--amqp] [--management] [--registry]
+#                         [-- SERVER FLAGS...]
 #   scripts/cluster.sh down | status | wipe          stop all nodes | show health | stop all and delete the data
 #   scripts/cluster.sh kill N | stop N | start N     kill -9 | SIGTERM and wait | start again and wait
 #   scripts/cluster.sh add | remove N                one node more, with its share of the partitions | drain, remove and stop one
@@ -12,6 +13,7 @@
 # With --sqs, node N also serves clients of Amazon SQS, on 127.0.0.1:(P+200+N). Its admin port is 127.0.0.1:(P+300+N).
 # With --amqp, node N also serves clients of RabbitMQ, on 127.0.0.1:(P+400+N).
 # With --management, it serves the reading half of RabbitMQ's management API, on 127.0.0.1:(P+500+N).
+# With --registry, it serves the schema registry, on 127.0.0.1:(P+600+N).
 # With --secure, clients need TLS and a user. Commands of balsa connect as the user admin: `up` keeps its password in the
 # profile cluster-P, and `wipe` deletes it.
 # If the directory has a cluster already, `up` starts it again with the nodes, ports and flags that it had. The binary
@@ -39,6 +41,7 @@ secure=
 sqs=
 amqp=
 management=
+registry=
 dir=.cluster
 server_flags=()
 while [ $# -gt 0 ]; do
@@ -67,6 +70,10 @@ while [ $# -gt 0 ]; do
 		;;
 	--sqs)
 		sqs=1
+		shift
+		;;
+	--registry)
+		registry=1
 		shift
 		;;
 	--management)
@@ -105,6 +112,7 @@ load() {
 		sqs) sqs=$value ;;
 		amqp) amqp=$value ;;
 		management) management=$value ;;
+		registry) registry=$value ;;
 		flag) server_flags+=("$value") ;;
 		esac
 	done <"$state"
@@ -200,6 +208,7 @@ launch() {
 	[ -z "$sqs" ] || others+=(--sqs-listen "127.0.0.1:$((base_port + 200 + i))")
 	[ -z "$amqp" ] || others+=(--amqp-listen "127.0.0.1:$((base_port + 400 + i))")
 	[ -z "$management" ] || others+=(--amqp-management-listen "127.0.0.1:$((base_port + 500 + i))")
+	[ -z "$registry" ] || others+=(--registry-listen "127.0.0.1:$((base_port + 600 + i))")
 	if [ -n "$secure" ]; then
 		others+=(--secure)
 		BALSA_JOIN_TOKEN=$(token_for "$i") # not an argument, which others on this machine can read
@@ -304,6 +313,7 @@ up() {
 	{
 		printf '%s\n' "nodes=$nodes" "initial=$initial" "base_port=$base_port" "secure=$secure" "sqs=$sqs" "amqp=$amqp"
 		[ -z "$management" ] || echo "management=$management"
+		[ -z "$registry" ] || echo "registry=$registry"
 		for value in ${removed[@]+"${removed[@]}"}; do echo "removed=$value"; done
 		for value in ${server_flags[@]+"${server_flags[@]}"}; do echo "flag=$value"; done
 	} >"$state"

@@ -165,6 +165,7 @@ func TestChartPorts(t *testing.T) {
 		"{settings: {sqs-listen: '0.0.0.0:9324'}}": "[9092 9292 9324] [9092 9292 9324 9192]",
 		"{settings: {amqp-listen: ':5672'}}":       "[9092 9292 5672] [9092 9292 5672 9192]",
 
+		"{settings: {registry-listen: ':8081'}}":         "[9092 9292 8081] [9092 9292 8081 9192]",
 		"{settings: {amqp-management-listen: ':15672'}}": "[9092 9292 15672] [9092 9292 15672 9192]",
 	} {
 		objects := render(t, values)

@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/client/schemas"
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/rules/registering"
 	"balsa/log/batch"
 	"balsa/protocol/queue"
 )
@@ -47,6 +49,11 @@ var limitCases = map[bounds.Kind]limitCase{
 	})},
 	bounds.GroupConfigs: {adder: each(func(u *user, n int) error {
 		return u.configure(u.own(long, n), "share.ordering=key", "share.fair=true")
+	})},
+	bounds.Schemas: {adder: each(func(u *user, n int) error {
+		text := fmt.Sprintf(`{"type": "string", "doc": "%s%s"}`, u.own(n), strings.Repeat(long, 50))
+		api := schemas.Builtin(u.client).API(time.Minute)
+		return api.Register(context.Background(), u.own("schemas", n), registering.Schema{Schema: text})
 	})},
 	bounds.Overrides: {adder: each(func(u *user, n int) error {
 		return u.configure(u.own("exceptions", n), numbered(20, "share.key.rate.for.%01000d=5/1s")...)

@@ -39,6 +39,7 @@ var frontEnds = map[string]struct{ in, out, setup string }{
 	"peer-listen":  {},                                // only nodes connect
 
 	"amqp-management-listen": {}, // it only reads numbers
+	"registry-listen":        {}, // it has no messages
 }
 
 func TestComplete(t *testing.T) {

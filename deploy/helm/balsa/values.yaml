@@ -24,7 +24,8 @@ resources:
 
 # The server's settings, see docs/configuration.md. For example:
 #   secure: true          TLS, logins and ACLs
-#   sqs-listen: ":9324"   the services get this port too, as with amqp-listen and amqp-management-listen
+#   sqs-listen: ":9324"   the services get this port too, as with amqp-listen, amqp-management-listen
+#                         and registry-listen
 #   log-retention-ms: 3d
 settings: {}
 

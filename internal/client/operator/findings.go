@@ -6,6 +6,7 @@ import (
 
 	"balsa/internal/human"
 	"balsa/internal/rules/nodestate"
+	"balsa/internal/rules/registering"
 )
 
 // Finding is one thing that is wrong with a cluster. `balsa doctor` and the console show the same ones.
@@ -119,6 +120,10 @@ func (h *Health) ReplicaFindings() (found []Finding) {
 	if h.ThinInternal > 0 && len(h.Nodes) >= 3 {
 		found = append(found, warningf("`balsa topic reassign __consumer_offsets --replicas 3`",
 			"__consumer_offsets has fewer than three replicas: groups and transactions stop with one node"))
+	}
+	if h.thinSchemas && len(h.Nodes) >= 3 {
+		found = append(found, warningf("`balsa topic reassign "+registering.Topic+" --replicas 3`",
+			"%s has fewer than three replicas: the loss of one disk can lose all schemas", registering.Topic))
 	}
 	return found
 }

@@ -17,6 +17,7 @@ import (
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/nodestate"
+	"balsa/internal/rules/registering"
 	"balsa/internal/tagged"
 	"balsa/protocol"
 )
@@ -58,8 +59,9 @@ type Health struct {
 	Unreplicated int `json:"-"`
 	// Paired counts those with two replicas, see TwoReplicas.
 	Paired int `json:"-"`
-	// ThinInternal counts the partitions of internal topics with fewer than three replicas.
-	ThinInternal int `json:"-"`
+	// ThinInternal counts the coordinator shards with fewer than three replicas.
+	ThinInternal int  `json:"-"`
+	thinSchemas  bool // likewise for the log of the schema registry
 	// Refused says that the client may not describe the cluster. Moves, disks and the archive are
 	// unknown then.
 	Refused bool `json:"-"`
@@ -194,7 +196,7 @@ func (c *Cluster) Survey(ctx context.Context, broker kmsg.Requestor) (*Health, e
 			h.Topics++
 		}
 		for i := range t.Partitions {
-			h.count(&t.Partitions[i], t.Internal)
+			h.count(t.Name, &t.Partitions[i], t.Internal)
 			h.check(t.Name, &t.Partitions[i], t.Internal)
 		}
 	}
@@ -233,7 +235,7 @@ func listNodes(ctx context.Context, broker kmsg.Requestor, metadata *kmsg.Metada
 }
 
 // count adds one partition to the totals and to the counts of its nodes.
-func (h *Health) count(p *kmsg.MetadataResponseTopicPartition, internal bool) {
+func (h *Health) count(topic string, p *kmsg.MetadataResponseTopicPartition, internal bool) {
 	for i := range h.Nodes {
 		if slices.Contains(p.Replicas, h.Nodes[i].ID) {
 			h.Nodes[i].Held++
@@ -241,7 +243,9 @@ func (h *Health) count(p *kmsg.MetadataResponseTopicPartition, internal bool) {
 	}
 	if internal {
 		h.Internal.Partitions++
-		if len(p.Replicas) < internalReplicas {
+		if thin := len(p.Replicas) < internalReplicas; topic == registering.Topic {
+			h.thinSchemas = thin
+		} else if thin {
 			h.ThinInternal++
 		}
 		return

@@ -15,6 +15,7 @@ import (
 	"balsa/internal/human"
 	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/queueing"
+	"balsa/internal/rules/registering"
 )
 
 // ProduceCmd sends lines as records.
@@ -187,6 +188,8 @@ func (c *ProduceCmd) Finish(std *cli.Streams, tally *Tally, readErr error) error
 		}
 		if errors.Is(err, kafkaerr.QueueFull) {
 			hint = operator.FullRemedy
+		} else if errors.Is(err, kerr.PolicyViolation) && c.Topic == registering.Topic {
+			err, hint = kafkaerr.Explained(err, "only the schema registry writes to this topic"), "use `balsa schema`"
 		} else if errors.Is(err, kerr.PolicyViolation) && c.toMirror {
 			err = kafkaerr.Explained(err, "topic "+c.Topic+" is a mirror")
 			hint = "write to its source, or run `balsa mirror promote` first"

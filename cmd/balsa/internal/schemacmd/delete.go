@@ -40,6 +40,9 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 			if _, err := api.Version(ctx, c.Subject, number, true); err != nil {
 				return err
 			}
+			if _, err := api.Version(ctx, c.Subject, number, false); err == nil {
+				return cli.Failf("delete it without --permanent first", "%s is not deleted yet", what)
+			}
 			if err := c.ConfirmLoss(ctx, std, what+" for good, so that its records cannot be decoded"); err != nil {
 				return err
 			}
@@ -47,8 +50,6 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		switch err := api.Delete(ctx, c.Subject, number, c.Permanent); {
 		case schemas.IsRefusal(err, sr.ErrSubjectSoftDeleted.Code, sr.ErrSchemaVersionSoftDeleted.Code):
 			fmt.Fprintf(std.Out, "%s is deleted already\n", what)
-		case schemas.IsRefusal(err, sr.ErrSubjectNotSoftDeleted.Code, sr.ErrSchemaVersionNotSoftDeleted.Code):
-			return cli.Failf("delete it without --permanent first", "%s is in use", what)
 		case err != nil:
 			return err
 		default:

@@ -41,10 +41,10 @@ helm.sh/chart: {{ printf "balsa-%s" .Chart.Version | replace "+" "-" }}
 {{- if .Values.joined }}{{ $set }}{{ else }}nodes{{ end -}}
 {{- end }}
 
-{{- /* The ports of SQS, AMQP and RabbitMQ's management API, as a map of those that are served. */ -}}
+{{- /* The ports of SQS, AMQP, RabbitMQ's management API and the schema registry, as a map of those that are served. */ -}}
 {{- define "balsa.optionalPorts" -}}
 {{- $ports := dict -}}
-{{- range $name, $setting := dict "sqs" "sqs-listen" "amqp" "amqp-listen" "management" "amqp-management-listen" -}}
+{{- range $name, $setting := dict "sqs" "sqs-listen" "amqp" "amqp-listen" "management" "amqp-management-listen" "registry" "registry-listen" -}}
 {{- with get (include "balsa.settings" $ | fromJson) $setting | toString | regexFind ":[0-9]+$" -}}
 {{- $_ := set $ports $name (trimPrefix ":" .) -}}
 {{- end -}}
