@@ -45,6 +45,7 @@ MOVEFLAGS ?=
 ARCHIVEFLAGS ?=
 COMPATFLAGS ?=
 KUBEFLAGS ?=
+SCHEMAFLAGS ?=
 FAULT    ?= *
 BENCH    ?= --records 1000000 --size 1024 --partitions 12
 
@@ -137,8 +138,8 @@ lint: golangci ## check the Go code, the shell scripts and the examples (needs n
 	scripts/shellcheck.sh
 	test/examples/lint.sh
 
-modules: ## check the modules with dependencies of their own: drivers for Chromium, NATS and RabbitMQ, and sarama
-	for module in test/clients/sarama test/amqp/clients/go test/bench/queue test/console test/embedding examples examples/testcontainers/go; do (cd $$module && go vet ./...) || exit 1; done
+modules: ## check the modules with dependencies of their own: drivers for Chromium, NATS and RabbitMQ, sarama, and Confluent's client
+	for module in test/clients/sarama test/schemas/go test/amqp/clients/go test/bench/queue test/console test/embedding examples examples/testcontainers/go; do (cd $$module && go vet ./...) || exit 1; done
 	cd test/bench/queue && go test ./...
 
 golangci: $(filter $(CURDIR)/.bin/%,$(GOLANGCI)) ## run vet, staticcheck and the other linters of .golangci.yml
@@ -219,9 +220,9 @@ move: build ## mirror Apache Kafka 4.4, 3.9 and 2.8 under load and kills, promot
 move-speed: build ## measure `balsa mirror run` beside MirrorMaker 2 (MOVEFLAGS="flags of test/bench")
 	BALSA_BINARY=$(CURDIR)/bin/balsa go run ./test/bench -run mirror $(MOVEFLAGS)
 
-schemas: build ## exchange Avro, Protobuf and JSON Schema with Confluent's serializers, through Apicurio on three nodes
+schemas: build ## try the schema registry with six clients, with the verdicts of Apache Avro, and under kills (SCHEMAFLAGS="flags of test/schemas")
 	test/schemas/install.sh
-	$(SUITE) -timeout $(TIMEOUT) -tags schemas -v ./test/schemas
+	$(SUITE) -timeout $(TIMEOUT) -tags schemas -parallel 2 -v ./test/schemas $(SCHEMAFLAGS)
 
 examples: build ## run the clients and the shop of examples/, and check their results
 	BALSA_BINARY=$(CURDIR)/bin/balsa test/examples/clients.sh

@@ -1,7 +1,4 @@
-"""client.py BROKERS REGISTRY DESCRIPTORS write ORDER | read COUNT
-
-Writes an order to a topic for each format, or prints the first records of each as JSON.
-"""
+"""Confluent's serializers for Python. The package comment in ../doc.go describes the arguments."""
 
 import json
 import sys
@@ -9,36 +6,65 @@ from datetime import datetime
 from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
+from confluent_kafka.schema_registry import (
+    Schema,
+    SchemaReference,
+    SchemaRegistryClient,
+    header_schema_id_serializer,
+)
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import SerializationContext as Context
 from google.protobuf import descriptor_pb2, json_format, message_factory
 
-brokers, url, descriptors, action, argument = sys.argv[1:]
+brokers, url, descriptors, action = sys.argv[1:]
 registry = SchemaRegistryClient({"url": url})
-files = descriptor_pb2.FileDescriptorSet.FromString(Path(descriptors).read_bytes()).file
-Order = message_factory.GetMessages(files)["shop.Order"]
-BY_TOPIC = {"subject.name.strategy.type": "TOPIC"}
+messages = message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(Path(descriptors).read_bytes()).file)
+
+
+def text(file):
+    return Path("testdata", file).read_text()
 
 
 def order_schema(kind, suffix, reference):
-    registry.register_schema(reference, Schema(Path(f"testdata/address.{suffix}").read_text(), kind))
-    return Schema(Path(f"testdata/order.{suffix}").read_text(), kind, [SchemaReference(reference, reference, 1)])
+    registry.register_schema(reference, Schema(text(f"address.{suffix}"), kind))
+    return Schema(text(f"order.{suffix}"), kind, [SchemaReference(reference, reference, 1)])
 
 
-def write(order):
+def serializer(job, conf):
+    """Returns the job's serializer, and the value in the form that it takes."""
+    value = job["value"]
+    match job["format"]:
+        case "avro":
+            schema = order_schema("AVRO", "avsc", "shop.Address")
+            return AvroSerializer(registry, schema, conf=conf), {**value, "at": datetime.fromisoformat(value["at"])}
+        case "json":
+            return JSONSerializer(order_schema("JSON", "json", "address.json"), registry, conf=conf), value
+        case "protobuf":
+            message = messages[job["message"]]
+            return ProtobufSerializer(message, registry, conf), json_format.ParseDict(value, message())
+
+
+def write(jobs):
     producer = Producer({"bootstrap.servers": brokers})
-    key = AvroSerializer(registry, '"string"', conf=BY_TOPIC)
-    avro = AvroSerializer(registry, order_schema("AVRO", "avsc", "shop.Address"), conf=BY_TOPIC)
-    for topic, serialize, value in [
-        ("python-avro", avro, {**order, "at": datetime.fromisoformat(order["at"])}),
-        ("python-protobuf", ProtobufSerializer(Order, registry, BY_TOPIC), json_format.ParseDict(order, Order())),
-        ("python-json", JSONSerializer(order_schema("JSON", "json", "address.json"), registry, conf=BY_TOPIC), order),
-    ]:
-        producer.produce(topic, serialize(value, Context(topic, "value")), key("ada", Context(topic, "key")))
+    for job in jobs:
+        topic, headers = job["topic"], []
+        conf = {"schema.id.serializer": header_schema_id_serializer} if job["framing"] == "guid" else {}
+        key = AvroSerializer(registry, text("customer.avsc"), conf=conf)(job["key"], Context(topic, "key", headers))
+        serialize, value = serializer(job, conf)
+        producer.produce(topic, serialize(value, Context(topic, "value", headers)), key, headers=headers)
     assert producer.flush(60) == 0
+
+
+def deserializer(job):
+    match job["format"]:
+        case "avro":
+            return AvroDeserializer(registry)
+        case "json":
+            return JSONDeserializer(None, schema_registry_client=registry)
+        case "protobuf":
+            return ProtobufDeserializer(messages[job["message"]], schema_registry_client=registry)
 
 
 def plain(value):
@@ -47,21 +73,19 @@ def plain(value):
     return json_format.MessageToDict(value)
 
 
-def read(count):
-    avro = AvroDeserializer(registry, conf=BY_TOPIC)
-    readers = {
-        "python-avro": avro,
-        # Without the registry: Apicurio cannot return the serialized form of what this client registers.
-        "python-protobuf": ProtobufDeserializer(Order, BY_TOPIC),
-        "python-json": JSONDeserializer(None, schema_registry_client=registry, conf=BY_TOPIC),
-    }
+def read(jobs):
+    jobs = {job["topic"]: job for job in jobs}
     consumer = Consumer({"bootstrap.servers": brokers, "group.id": "python"})
-    consumer.assign([TopicPartition(topic, 0, 0) for topic in readers])
-    for m in consumer.consume(count * len(readers), 60):
-        value = readers[m.topic()](m.value(), Context(m.topic(), "value", m.headers()))
-        text = json.dumps(value, default=plain, ensure_ascii=False, separators=(",", ":"))
-        print(m.topic(), m.offset(), avro(m.key(), Context(m.topic(), "key")), text)
+    consumer.assign([TopicPartition(topic, 0, 0) for topic in jobs])
+    for m in consumer.consume(len(jobs), 60):
+        result = {"topic": (topic := m.topic())}
+        try:
+            result["key"] = AvroDeserializer(registry)(m.key(), Context(topic, "key", m.headers()))
+            result["value"] = deserializer(jobs[topic])(m.value(), Context(topic, "value", m.headers()))
+        except Exception as error:
+            result["error"] = repr(error)
+        print(json.dumps(result, default=plain))
     consumer.close()
 
 
-{"write": write, "read": read}[action](json.loads(argument))
+{"write": write, "read": read}[action](json.load(sys.stdin))
