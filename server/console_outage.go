@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/client/operator"
+	"balsa/internal/rules/registering"
 	"balsa/server/access"
 	"balsa/server/acl"
 )
@@ -52,6 +53,8 @@ func (v *outageView) of(caller access.Caller) operator.Outage {
 	for topic, n := range leaderless {
 		switch {
 		case !seesAll && !rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic):
+		case topic == registering.Topic:
+			o.SchemasLeaderless = n > 0
 		case slices.Contains(operator.InternalTopics(), topic):
 			o.InternalLeaderless += n
 		default:

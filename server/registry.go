@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"balsa/internal/rules/registering"
@@ -15,7 +16,8 @@ func (s *Server) openRegistry() error {
 		Listens: s.config.RegistryListen != "",
 		Client:  s.Client(access.Caller{Principal: registering.Principal, Host: "/127.0.0.1", ClientID: "registry"}),
 		Image:   s.machine.Image, WaitVersion: s.machine.WaitVersion, Confirm: s.contact.Confirm,
-		Rights: s.newRights(), Audit: s.guard.audit, Bounds: s.bounds, Now: time.Now, Logger: s.logger,
+		Rights: s.newRights(), Audit: s.guard.audit, Bounds: s.bounds, Now: time.Now, Random: rand.Uint64,
+		Logger: s.logger,
 	})
 	if s.config.RegistryListen == "" {
 		return nil

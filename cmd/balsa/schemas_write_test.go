@@ -92,7 +92,7 @@ func TestSubjectFlags(t *testing.T) {
 	w.wantLast("%k%v", withID(1, "\x02")+withID(2, "\x02\x02"))
 	w.says("{}", "produce t --value-subject t-paid", 1, "nothing was sent", "t-Paid, t-p.B", "!none")
 	w.says("{}", "produce t --value-subject t-Paid", 1, "id is missing", "!none")
-	w.says("{}", "produce t --value-subject t-Paid --schema-registry none", 2, "need --schema-registry")
+	w.says("{}", "produce t --value-subject t-Paid --schema-registry none", 2, "need a schema registry")
 	w.Registry.Fail(schemastest.Unavailable)
 	w.says("{}", "produce t", 1, "unavailable", "!none")
 }

@@ -60,13 +60,12 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 	if img.TopicsByName[t.Topic] != nil {
 		return nil, failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", t.Topic)
 	}
-	if t.Topic == registering.Topic {
+	if t.Topic == registering.Topic { // no other topic's name may keep it out
 		var f *failure
 		if t, f = d.registryTopicRequest(img, t); f != nil {
 			return nil, f
 		}
-	}
-	if other := c.names.find(t.Topic); other != "" {
+	} else if other := c.names.find(t.Topic); other != "" {
 		return nil, failf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", t.Topic, other)
 	}
 	if f := d.budget.work(d.creationWork(c, t)); f != nil {

@@ -69,7 +69,7 @@ func offsetsTopicConfig(name string) (value string, ok bool) {
 // only the throttle configs that reassignment tools set on every topic, and values that do not
 // change anything.
 func topicCheck(t *Topic) func(map[string]string) *failure {
-	if t.Name == registering.Topic {
+	if registering.IsLog(t.Name, t.Configs) {
 		return checkRegistryConfigs
 	}
 	if !t.Internal() {
@@ -94,7 +94,7 @@ func isReplicaThrottle(config string) bool {
 
 // Protected says whether the broker keeps its own state in the topic: the coordinator shards, or the schema
 // registry. Clients see such a topic as internal.
-func (t *Topic) Protected() bool { return t.Internal() || t.Name == registering.Topic }
+func (t *Topic) Protected() bool { return t.Internal() || registering.IsLog(t.Name, t.Configs) }
 
 // internalTopic returns the error for changes of an internal topic.
 func internalTopic(t *Topic) *failure {

@@ -20,7 +20,8 @@ func (d *Decider) registryTopicRequest(
 			"Topic '%s' cannot be created: the name is reserved for the schema registry.", asked.Topic)
 	}
 	t := &kmsg.CreateTopicsRequestTopic{
-		Topic: asked.Topic, NumPartitions: 1, ReplicationFactor: int16(min(CoordinatorReplicas, len(d.knownBrokers(img)))),
+		Topic: asked.Topic, NumPartitions: 1, ReplicationFactor: int16(min(CoordinatorReplicas,
+			len(d.knownBrokers(img)))),
 	}
 	for name, value := range registering.Configs() {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})

@@ -56,6 +56,9 @@ func quotaName(k quota.Kind) string {
 // clientQuota returns the quota that applies to a client; ok is false if it has none. The rate of
 // quota.Request is in nanoseconds per second: request_percentage is a percentage of one processor.
 func (b *Broker) clientQuota(img *cluster.Image, kind quota.Kind, r *Request) (key quota.Key, rate float64, ok bool) {
+	if r.Caller.IsRegistry() { // it works for all users, so a default quota would let one stop the others
+		return key, 0, false
+	}
 	s, ok := img.ClientQuota(quotaName(kind), r.Caller.Principal.Name, r.Client.ID)
 	if kind == quota.Request {
 		s.Limit *= float64(time.Second) / 100

@@ -25,7 +25,7 @@ func (b *Broker) addRegistry(ctx context.Context, r *Request, tags *kmsg.Tags, r
 	case len(asked) == 0:
 		resp.UnknownTags.Set(tagged.Registry, nil)
 	case wire.Decode(asked, &call) != nil:
-		resp.ErrorCode, resp.ErrorMessage = kerr.InvalidRequest.Code, new("the call of the schema registry cannot be read")
+		resp.ErrorCode, resp.ErrorMessage = kerr.InvalidRequest.Code, new("the registry's call cannot be read")
 	default:
 		resp.UnknownTags.Set(tagged.Registry, wire.Append(nil, new(answer(ctx, r.Caller, call))))
 	}

@@ -256,7 +256,8 @@ func TestApiVersionsFeatures(t *testing.T) {
 		}
 		if version >= 4 {
 			want[0] = "[archive.version=0-1 group.version=0-1 metadata.version=7-30 mirror.version=0-1 " +
-				"queue.version=0-7 security.version=0-2 share.version=0-1 streams.version=0-1 transaction.version=0-2]"
+				"queue.version=0-7 registry.version=0-1 " +
+				"security.version=0-2 share.version=0-1 streams.version=0-1 transaction.version=0-2]"
 		}
 		if got := [3]string{fmt.Sprint(supported), fmt.Sprint(finalized), fmt.Sprint(resp.FinalizedFeaturesEpoch)}; got != want {
 			t.Errorf("v%d: %v, want %v", version, got, want)

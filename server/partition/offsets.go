@@ -30,7 +30,7 @@ const (
 func (p *Partition) ListOffset(timestamp int64, currentEpoch log.Epoch, readCommitted bool) (log.TimestampedOffset, error) {
 	none := log.TimestampedOffset{Timestamp: -1, Offset: -1, Epoch: -1}
 	g, l, err := p.leader(currentEpoch)
-	if err == nil && p.isRegistryLog() {
+	if err == nil && p.isRegistryLog {
 		// By this end the registry says that a schema does not exist. A deposed leader may lack the newest ones.
 		err = p.confirmLeadership(g, l)
 	}
@@ -143,7 +143,7 @@ func (p *Partition) DeleteRecords(ctx context.Context, before log.Offset) (log.O
 	if err != nil {
 		return -1, err
 	}
-	if p.isRegistryLog() {
+	if p.isRegistryLog {
 		return -1, errRegistryLog
 	}
 	if err := p.admitWriter(); err != nil {

@@ -43,6 +43,7 @@ type Partition struct {
 	slots      chan struct{}
 
 	createdAsMirror bool
+	isRegistryLog   bool
 	phase           atomic.Uint32 // the mirroring.Phase of the machine, for writers
 
 	currentConfig func() (*cluster.TopicConfig, bool) // see Manager.currentConfig

@@ -113,7 +113,7 @@ func (p *Partition) produce(b batch.Batch, v *Verification, opts produceOptions)
 	if err != nil {
 		return nil, err // check this first: validating the records takes time
 	}
-	if p.isRegistryLog() && !opts.registry {
+	if p.isRegistryLog && !opts.registry {
 		return nil, errRegistryLog
 	}
 	if p.IsMirror() {

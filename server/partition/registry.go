@@ -11,5 +11,3 @@ import (
 // errRegistryLog refuses all changes of the schema registry's log but the registry's own.
 var errRegistryLog = fmt.Errorf("%w: only the schema registry changes topic %s; use `balsa schema`",
 	kerr.PolicyViolation, registering.Topic)
-
-func (p *Partition) isRegistryLog() bool { return p.Topic == registering.Topic }

@@ -13,6 +13,7 @@ import (
 
 	"balsa/internal/archive/replica"
 	"balsa/internal/rules/mirroring"
+	"balsa/internal/rules/registering"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/cluster"
@@ -140,6 +141,7 @@ func (m *Manager) newPartition(r *localReplica, t *cluster.Topic, config cluster
 		logger: m.Logger, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
 		bell: r.bell, warnings: &m.warnings, image: func() *cluster.Image { return m.imageFor(r.id.Topic) },
 	}
+	p.isRegistryLog = registering.IsLog(t.Name, t.Configs)
 	p.createdAsMirror = t.Configs[mirroring.ConfigSource] != ""
 	p.life, p.end = context.WithCancel(context.Background())
 	p.SetConfig(config)

@@ -46,6 +46,7 @@ var only = []struct {
 			"server/internal/remote", "server/internal/amqpserver", "internal/rules/routing",
 			"internal/rules/nodestate", "server/internal/initial", "server/internal/sqsbridge",
 			"internal/rules/acquired", "server/internal/amqpserver/management", "internal/rules/mirroring",
+			"server/internal/registry", "internal/client/schemas",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
@@ -84,6 +85,7 @@ var only = []struct {
 		[]string{
 			"server", "server/admin", "server/gateway", "server/handler", "server/sqs", "server/console",
 			"server/internal/amqpserver", "server/internal/push", "server/internal/amqpserver/management",
+			"server/internal/registry",
 			"server/internal/sqsbridge",
 		},
 		"requests are allowed or refused in the front ends, not behind them",
@@ -97,7 +99,7 @@ var narrow = map[string][]string{
 	"internal/client/operator": {
 		"internal/amqp", "internal/rules/routing", "internal/rules/owned", "internal/tagged",
 		"internal/human", "internal/keylimit", "internal/rules/kafkaerr", "internal/rules/queueing",
-		"internal/rules/nodestate", "internal/rules/mirroring",
+		"internal/rules/nodestate", "internal/rules/mirroring", "internal/rules/registering",
 		"internal/safetext", "internal/timers", "internal/wire", "protocol", "protocol/queue", "server/acl",
 	},
 	"protocol/queue": {

@@ -52,7 +52,7 @@ var limitCases = map[bounds.Kind]limitCase{
 	})},
 	bounds.Schemas: {adder: each(func(u *user, n int) error {
 		text := fmt.Sprintf(`{"type": "string", "doc": "%s%s"}`, u.own(n), strings.Repeat(long, 50))
-		api := schemas.Builtin(u.client).API(time.Minute)
+		api := schemas.Builtin(u).API(time.Minute)
 		return api.Register(context.Background(), u.own("schemas", n), registering.Schema{Schema: text})
 	})},
 	bounds.Overrides: {adder: each(func(u *user, n int) error {

@@ -23,7 +23,7 @@ import (
 // and the node's health must name the limit, and another user must still get one. The node has a
 // hundredth of the usual limits, to be quick.
 func TestHurtLimits(t *testing.T) {
-	s := newTeams(t, "--limits-percent", "1", "--max-replicas", "316",
+	s := newTeams(t, "--limits-percent", "1", "--max-replicas", "316", "--registry-listen", "127.0.0.1:0",
 		"--max-connections", "660", "--max-share-sessions", "60", "--fetch-session-cache-size", "60")
 	kinds := slices.Collect(bounds.Kinds())
 	slices.Reverse(kinds) // the others need topics, owners and tokens

@@ -3,6 +3,7 @@
 package hurt
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
@@ -124,6 +125,9 @@ func (u *user) try(req kmsg.Request) (kmsg.Response, error) {
 	}
 	return resp, resp.ReadFrom(body[header:])
 }
+
+// Request implements kmsg.Requestor.
+func (u *user) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) { return u.try(req) }
 
 // own returns one of the user's names.
 func (u *user) own(parts ...any) string { return u.name + "-" + fmt.Sprint(parts...) }

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/broker"
 	"balsa/internal/testenv"
 	"balsa/test/harness"
 )
@@ -110,23 +111,14 @@ func (s *outside) editCopy(j job, value string) {
 	s.Must(err)
 }
 
-// followPage runs the commands of docs/schemas.md, and compares their output.
-func (s *outside) followPage() {
-	page, err := os.ReadFile("../../docs/schemas.md")
-	s.Must(err)
-	block := regexp.MustCompile("(?s)```console\n(.*?)```").FindStringSubmatch(string(page))[1]
-	block = strings.NewReplacer("\\\n", "", "http://localhost:8081/apis/ccompat/v7", s.registries[0]).Replace(block)
-	var script, want strings.Builder
-	for line := range strings.Lines(block) {
-		if command, ok := strings.CutPrefix(line, "$ "); ok {
-			script.WriteString(command)
-		} else {
-			want.WriteString(line)
-		}
+// imports copies Apicurio to balsa's own registry, with which Python must then read the same records.
+func (s *outside) imports(written []job) {
+	s.run("", s.binary, "schema", "delete", "cities-value")
+	own := broker.Start(s.T, broker.Registry())
+	for range 2 {
+		s.run("", s.binary, "import", "registry", s.registries[0], "--brokers", own.Addresses()[0])
 	}
-	if got := s.run("", "sh", "-ec", script.String()); got != want.String() {
-		s.Errorf("the page's commands print %q, want %q", got, &want)
-	}
+	s.read(s.T, python, own.Registry(), written)
 }
 
 // TestApicurio lets the commands and the console use another registry.
@@ -153,7 +145,9 @@ func TestApicurio(t *testing.T) {
 			t.Errorf("the console wrote %q to %s, want %s", got, j.Topic, order(3))
 		}
 	}
-	s.followPage()
+	s.run(`syntax = "proto3"; message City { string name = 1; }`, s.binary, "schema", "register", "cities-value", "-")
+	s.run(`{"name": "Lyon"}`, s.binary, "produce", "cities")
+	s.imports(theirs)
 	s.run("text", s.binary, "produce", "no-subject")
 
 	s.Must(s.apicurio.Kill())

@@ -18,8 +18,9 @@ type Outage struct {
 	DiskFull     bool    // of Node
 	Down         []int32 // sorted
 	States       map[int32]nodestate.State
-	// Leaderless counts partitions of users' topics, and InternalLeaderless those of internal ones.
+	// Leaderless counts partitions of users' topics, and InternalLeaderless the coordinator shards.
 	Leaderless, InternalLeaderless int
+	SchemasLeaderless              bool
 }
 
 // Problems returns a sentence for each problem, the causes first.
@@ -50,6 +51,7 @@ func (o Outage) Problems() (problems []string) {
 	add(o.NoController, "There is no controller.")
 	add(o.Leaderless > 0, "There is no leader for %s.", human.Plural(int64(o.Leaderless), "partition"))
 	add(o.InternalLeaderless > 0, "Some groups and transactions have no coordinator.")
+	add(o.SchemasLeaderless, "The schema registry answers only the ids that it knows.")
 	return problems
 }
 
@@ -60,7 +62,8 @@ func (o Outage) Remedy() string {
 			return disk.Remedy()
 		}
 	}
-	quorum := Quorum{Stopped: len(o.Down) > 0, Leaderless: o.NoController || o.Leaderless+o.InternalLeaderless > 0}
+	leaderless := o.NoController || o.Leaderless+o.InternalLeaderless > 0 || o.SchemasLeaderless
+	quorum := Quorum{Stopped: len(o.Down) > 0, Leaderless: leaderless}
 	switch {
 	case o.Isolated:
 		return isolationRemedy()

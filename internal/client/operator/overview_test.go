@@ -72,7 +72,7 @@ func TestPartitionNumbersFit(t *testing.T) {
 		h := &Health{}
 		for _, topic := range topics {
 			p := &kmsg.MetadataResponseTopicPartition{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}}
-			h.count(p, strings.HasPrefix(topic, "__"))
+			h.count("", p, strings.HasPrefix(topic, "__"))
 			h.check(topic, p, strings.HasPrefix(topic, "__"))
 		}
 		return h

@@ -105,7 +105,8 @@ func (a *API) attempt(ctx context.Context, method, target string, in, out any) e
 		refusal := &Refusal{Status: resp.StatusCode}
 		// A proxy's page may repeat the credentials.
 		if json.Unmarshal(raw, refusal) != nil || refusal.Code == 0 || resp.StatusCode == http.StatusUnauthorized {
-			refusal.Message = fmt.Sprint("the schema registry answers ", resp.StatusCode, " ", http.StatusText(resp.StatusCode))
+			refusal.Message = fmt.Sprint("the schema registry answers ", resp.StatusCode, " ",
+				http.StatusText(resp.StatusCode))
 		}
 		return refusal
 	}
@@ -176,7 +177,9 @@ func (a *API) Versions(ctx context.Context, subject string, deleted bool) ([]int
 }
 
 // Version returns a version of a subject; 0 is the latest.
-func (a *API) Version(ctx context.Context, subject string, version int32, deleted bool) (s registering.Schema, err error) {
+func (a *API) Version(
+	ctx context.Context, subject string, version int32, deleted bool,
+) (s registering.Schema, err error) {
 	err = a.call(ctx, http.MethodGet, withFlag(versionPath(subject, version), "deleted", deleted), nil, &s)
 	return withType(s), err
 }
@@ -224,6 +227,13 @@ func (a *API) LookUp(ctx context.Context, subject string, schema registering.Sch
 // Register adds a version, unless the subject has the schema.
 func (a *API) Register(ctx context.Context, subject string, schema registering.Schema) error {
 	return a.call(ctx, http.MethodPost, subjectPath(subject)+"/versions", schema, nil)
+}
+
+// Store gives an id its schema in balsa's registry, as a further version that is deleted softly. So it decodes
+// records, but does not become the latest.
+func (a *API) Store(ctx context.Context, subject string, id int32, schema registering.Schema) error {
+	schema.Subject, schema.ID, schema.Deleted = subject, id, true
+	return a.call(ctx, http.MethodPost, registering.ImportPath, schema, nil)
 }
 
 // Verdict is the result of Check.
@@ -278,7 +288,8 @@ func (a *API) Reserve(ctx context.Context, id int32) error {
 func Indented(s *registering.Schema) string {
 	var text bytes.Buffer
 	// Deep nesting would make the indentation much larger than the text.
-	if _, err := schemadef.CompactJSON([]byte(s.Schema)); err != nil || json.Indent(&text, []byte(s.Schema), "", "  ") != nil {
+	if _, err := schemadef.CompactJSON([]byte(s.Schema)); err != nil ||
+		json.Indent(&text, []byte(s.Schema), "", "  ") != nil {
 		return s.Schema
 	}
 	return text.String()

@@ -186,7 +186,8 @@ func (r *avroReader) scalar(t *avroType) any {
 func (r *avroReader) logicalBytes(t *avroType, data []byte) any {
 	switch {
 	case r.err != nil:
-	case t.isDecimal() && (len(data) > schemadef.MaxDigits*2/5 || t.Scale > schemadef.MaxDigits): // a byte holds 2.4 digits
+	case t.isDecimal() &&
+		(len(data) > schemadef.MaxDigits*2/5 || t.Scale > schemadef.MaxDigits): // a byte holds 2.4 digits
 		r.fail(schemadef.ErrLongNumber)
 	case t.isDecimal():
 		return json.Number(avro.RatFromBytes(data, t.Scale).FloatString(t.Scale))

@@ -44,6 +44,10 @@ func (s *Session) Builtin() bool { return s != nil && s.registry.builtin }
 
 var errOff = errors.New("this node has no schema registry")
 
+// offAnswer stands for the answer of a node without a registry, while others have one. Once there is a schema,
+// all nodes answer. So the subject does not exist.
+const offAnswer = `{"error_code": 40401, "message": "A node has no schema registry. Give each one --registry-listen."}`
+
 // tunnel carries HTTP requests in DescribeCluster.
 type tunnel struct{ cluster kmsg.Requestor }
 
@@ -73,11 +77,11 @@ func (t tunnel) RoundTrip(req *http.Request) (_ *http.Response, err error) {
 		}
 	}
 	raw, err := t.ask(req.Context(), wire.Append(nil, &call))
-	if err != nil {
-		return nil, err
+	answer := registering.Answer{Status: http.StatusNotFound, Body: []byte(offAnswer)}
+	if err == nil {
+		err = wire.Decode(raw, &answer)
 	}
-	var answer registering.Answer
-	if err := wire.Decode(raw, &answer); err != nil {
+	if err != nil && !errors.Is(err, errOff) {
 		return nil, err
 	}
 	return &http.Response{

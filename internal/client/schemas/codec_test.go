@@ -48,7 +48,9 @@ func open(t testing.TB, fake *schemastest.Registry) *Registry {
 // withSchema returns a session in which topic t has schema 2, which may refer to an address.
 func withSchema(t testing.TB, format sr.SchemaType, text string) *Session {
 	address := map[sr.SchemaType]schemadef.Source{
-		sr.TypeAvro:     {Name: "a", Text: `{"type":"record","name":"shop.Address","fields":[{"name":"city","type":"string"}]}`},
+		sr.TypeAvro: {
+			Name: "a", Text: `{"type":"record","name":"shop.Address","fields":[{"name":"city","type":"string"}]}`,
+		},
 		sr.TypeProtobuf: {Name: "shop/a.proto", Text: proto3 + `package shop; message Address { string city = 1; }`},
 		sr.TypeJSON:     {Name: "a.json", Text: `{"required":["city"]}`},
 	}[format]
@@ -227,7 +229,8 @@ func TestUndecodable(t *testing.T) {
 		},
 		sr.TypeJSON: {
 			{`{}`, "{", "not JSON"},
-			{`{}`, strings.Repeat("[", schemadef.MaxDepth+1) + strings.Repeat("]", schemadef.MaxDepth+1), "nested deeper"},
+			{`{}`, strings.Repeat("[", schemadef.MaxDepth+1) + strings.Repeat("]",
+				schemadef.MaxDepth+1), "nested deeper"},
 		},
 	}, func(s *Session, payload string) error {
 		record := framed(2, payload)
@@ -267,7 +270,7 @@ func TestRefusedJSON(t *testing.T) {
 		sr.TypeJSON: {
 			{jsonOrder, `{"to":{}}`, "at '/to': missing property 'city'"},
 			{`{"$ref":"file://` + file + `"}`, `1`, "not among the schema's references"},
-			{`{"$schema":"file://` + file + `"}`, `1`, "not among the schema's references"},
+			{`{"$schema":"file://` + file + `","type":"string"}`, `1`, "want string"}, // as draft 7, without the file
 			{"{" + exponential, `1`, "too many steps"},
 			{`{"$schema":"https://json-schema.org/draft/2020-12/schema",` + exponential, `1`, "too many steps"},
 		},

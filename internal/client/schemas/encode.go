@@ -114,6 +114,12 @@ func (e *Encoder) Messages() []string {
 	return nil
 }
 
+// IsOneOfSeveral says whether a Protobuf schema has further messages at its top level.
+func (e *Encoder) IsOneOfSeveral() bool {
+	file, ok := e.codec.(*protobufCodec)
+	return ok && file.file.Messages().Len() > 1
+}
+
 // WithMessage returns an Encoder for another message of the same Protobuf schema.
 func (e *Encoder) WithMessage(message string) (*Encoder, error) {
 	schema := e.Schema

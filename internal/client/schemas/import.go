@@ -91,9 +91,7 @@ func (a *API) readSubject(ctx context.Context, b *copiedSubject, count func(*reg
 		s.Subject, s.Version, s.Deleted = b.name, number, !isLive
 		b.versions = append(b.versions, s)
 	}
-	if len(live) > 0 {
-		b.config, err = a.config(ctx, b.name)
-	}
+	b.config, err = a.config(ctx, b.name)
 	return err
 }
 
@@ -104,7 +102,7 @@ type Imported struct {
 	Known    int       `json:"known"`  // versions that were here already
 	NextID   int64     `json:"next_id"`
 	Failed   []Problem `json:"failed"`
-	LeftOut  []Problem `json:"left_out"` // configs that have no effect here
+	Notes    []Problem `json:"notes"` // configs that have changed, and what differs from the source
 }
 
 // Problem concerns a version, or a config if Version is 0.
@@ -122,8 +120,9 @@ const idGap = 100_000
 // refused. done counts the versions.
 func (a *API) Import(ctx context.Context, c *Copy, done *atomic.Int64) (*Imported, error) {
 	run := &importing{
-		API: a, done: done, waiting: map[registering.Reference]*registering.Schema{},
-		Imported: Imported{Subjects: len(c.subjects), Failed: []Problem{}, LeftOut: []Problem{}},
+		API: a, done: done, failed: map[registering.Reference]bool{},
+		waiting:  map[registering.Reference]*registering.Schema{},
+		Imported: Imported{Subjects: len(c.subjects), Failed: []Problem{}, Notes: []Problem{}},
 	}
 	var highest int64
 	for _, b := range c.subjects {
@@ -147,7 +146,7 @@ func (a *API) Import(ctx context.Context, c *Copy, done *atomic.Int64) (*Importe
 			}
 		}
 		if err == nil {
-			err = run.setConfig(ctx, b.name, b.config)
+			err = cmp.Or(run.setConfig(ctx, b.name, b.config), run.noteOwnVersions(ctx, b))
 		}
 	}
 	return &run.Imported, err
@@ -159,6 +158,7 @@ type importing struct {
 
 	done    *atomic.Int64
 	waiting map[registering.Reference]*registering.Schema // by subject and version
+	failed  map[registering.Reference]bool                // likewise
 }
 
 // version imports a version after its references.
@@ -173,12 +173,19 @@ func (r *importing) version(ctx context.Context, subject string, number int32) e
 		if err := r.version(ctx, ref.Subject, ref.Version); err != nil {
 			return err
 		}
+		// Here that version may be another schema, and would give this id another meaning.
+		if r.failed[registering.Reference{Subject: ref.Subject, Version: ref.Version}] {
+			reason := fmt.Sprintf("It refers to version %d of %s, which is not imported.", ref.Version, ref.Subject)
+			r.Failed, r.failed[key] = append(r.Failed, Problem{subject, number, reason}), true
+			return nil
+		}
 	}
 	var answer registering.Imported
 	err := r.call(ctx, http.MethodPost, registering.ImportPath, s, &answer)
 	switch r.done.Add(1); {
 	case err != nil:
-		return r.note(err, subject, number)
+		r.failed[key] = true
+		return r.refused(err, subject, number)
 	case answer.Changed:
 		r.Copied++
 	default:
@@ -187,8 +194,8 @@ func (r *importing) version(ctx context.Context, subject string, number int32) e
 	return nil
 }
 
-// note records the refusal of one thing, and returns any other error.
-func (r *importing) note(err error, subject string, version int32) error {
+// refused records the refusal of one thing, and returns any other error.
+func (r *importing) refused(err error, subject string, version int32) error {
 	if !IsRefusal(err, http.StatusUnprocessableEntity, http.StatusRequestEntityTooLarge, http.StatusForbidden) {
 		return err
 	}
@@ -196,19 +203,50 @@ func (r *importing) note(err error, subject string, version int32) error {
 	return nil
 }
 
+func (r *importing) note(subject string, version int32, format string, args ...any) {
+	r.Notes = append(r.Notes, Problem{subject, version, fmt.Sprintf(format, args...)})
+}
+
+// noteOwnVersions names the live versions that the source lacks. They count as the latest, and in checks.
+func (r *importing) noteOwnVersions(ctx context.Context, b copiedSubject) error {
+	here, err := r.Versions(ctx, b.name, false)
+	for _, number := range here {
+		if _, has := slices.BinarySearchFunc(b.versions, number, func(s registering.Schema, n int32) int {
+			return cmp.Compare(s.Version, n)
+		}); !has {
+			r.note(b.name, number, "only balsa has it; it is kept")
+		}
+	}
+	if IsRefusal(err, http.StatusNotFound, http.StatusForbidden, http.StatusUnprocessableEntity) {
+		return nil
+	}
+	return err
+}
+
 func (r *importing) setConfig(ctx context.Context, subject string, config map[string]json.RawMessage) error {
+	const level = "compatibilityLevel"
 	known := map[string]json.RawMessage{}
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		switch value := string(config[name]); {
 		case value == "null":
-		case slices.Contains([]string{"compatibilityLevel", "compatibilityPolicy", "compatibilityGroup", "normalize"}, name):
+		case slices.Contains([]string{level, "compatibilityPolicy", "compatibilityGroup", "normalize"}, name):
 			known[name] = config[name]
 		case !slices.Contains([]string{"false", `""`, "{}"}, value):
-			r.LeftOut = append(r.LeftOut, Problem{Subject: subject, Reason: "balsa does not support " + name})
+			r.note(subject, 0, "balsa does not support %s", name)
 		}
 	}
-	if len(known) == 0 {
-		return nil
+	before, err := r.config(ctx, subject)
+	if err == nil && len(known) > 0 {
+		err = r.call(ctx, http.MethodPut, configPath(subject), known, nil)
 	}
-	return r.note(r.call(ctx, http.MethodPut, configPath(subject), known, nil), subject, 0)
+	switch {
+	case err != nil && len(known) > 0:
+		return r.refused(err, subject, 0)
+	case before == nil || string(before[level]) == string(known[level]):
+	case known[level] == nil:
+		r.note(subject, 0, "only balsa has the level %s; it is kept", before[level])
+	default:
+		r.note(subject, 0, "the level changes from %s to %s", before[level], known[level])
+	}
+	return nil
 }

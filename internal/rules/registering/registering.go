@@ -18,11 +18,8 @@ const Feature = "registry.version"
 // Principal is the registry itself, which has all rights. No client can log in with a principal of this type.
 var Principal = acl.Principal{Type: "Broker", Name: "registry"}
 
-// MaxEntryBytes bounds a batch of the log. A Protobuf schema is stored in two forms.
-const MaxEntryBytes = 8 << 20
-
 // Configs returns the configs of Topic. They override each default of the brokers that could lose or refuse
-// an entry.
+// an entry. IsLog knows the topic by them, so they must never change.
 func Configs() map[string]string {
 	const never = "9223372036854775807"
 	return map[string]string{
@@ -32,6 +29,19 @@ func Configs() map[string]string {
 		"message.timestamp.before.max.ms": never, "message.timestamp.after.max.ms": never,
 		"segment.ms": never,
 	}
+}
+
+// IsLog says whether a topic is the registry's. An earlier release let users create one with its name.
+func IsLog(name string, configs map[string]string) bool {
+	if name != Topic {
+		return false
+	}
+	for config, value := range Configs() {
+		if configs[config] != value {
+			return false
+		}
+	}
+	return true
 }
 
 // TopicOf returns the name of the topic whose ACLs apply to a subject. That topic need not exist.

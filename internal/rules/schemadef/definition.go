@@ -46,9 +46,8 @@ type Definition struct {
 	Format Format
 	Text   string // for clients: JSON without white space, or Protobuf's language
 	// Serialized is a Protobuf schema as a FileDescriptorProto.
-	Serialized []byte
-	// Fingerprints has that of the source, and then that of Text if it is another one.
-	Fingerprints []Fingerprint
+	Serialized  []byte
+	Fingerprint Fingerprint
 
 	parsed reader
 }
@@ -124,16 +123,4 @@ func (d *Definition) Faults(writer *Definition, policy Policy) []Fault {
 		all.add("", "the schemas cannot be compared: %v", err)
 	}
 	return all
-}
-
-const maxFaults = 10
-
-// report collects the faults of one comparison.
-type report []Fault
-
-func (r *report) add(path, format string, args ...any) {
-	fault := Fault{Brief(errors.New(path)).Error(), Brief(fmt.Errorf(format, args...)).Error()}
-	if len(*r) < maxFaults && !slices.Contains(*r, fault) {
-		*r = append(*r, fault)
-	}
 }

@@ -23,16 +23,20 @@ const (
 type Validator struct {
 	files []Source
 
-	mu     sync.Mutex // guards all below
-	schema *jsonschema.Schema
-	err    error
+	mu          sync.Mutex // guards all below
+	schema      *jsonschema.Schema
+	err         error
+	patterns    map[string]jsonschema.Regexp
+	patternSize int // see chargePattern
 	// The running validation has this budget left, and has spent this time in backtracking patterns.
 	left     Budget
 	matching time.Duration
 }
 
 // NewValidator returns the Validator of the last of the files.
-func NewValidator(files []Source) *Validator { return &Validator{files: files} }
+func NewValidator(files []Source) *Validator {
+	return &Validator{files: files, patterns: map[string]jsonschema.Regexp{}}
+}
 
 // Check returns an error unless the schema accepts a JSON text. It panics if the validation takes too
 // many steps, so the caller needs Contain.
@@ -78,14 +82,15 @@ func (c *Validator) Validate(_ *jsonschema.ValidatorContext, value any) {
 }
 
 func (c *Validator) compile() (*jsonschema.Schema, error) {
-	documents, subschemas := references{}, 0
+	documents, subschemas, booleans := references{}, 0, 0
 	for _, file := range c.files {
 		document, err := ParseJSON([]byte(file.Text))
 		if err != nil {
 			return nil, err
 		}
 		err = EachObject(document, 0, func(object map[string]any, path int) error {
-			if subschemas++; subschemas > maxSubschemas {
+			subschemas, booleans = subschemas+1, booleans+countBooleans(object)
+			if max(subschemas, booleans) > maxSubschemas {
 				return fmt.Errorf("more than %d subschemas", maxSubschemas)
 			}
 			if id, _ := object["$id"].(string); max(path, len(id), len(file.Name)) > MaxName {
@@ -96,7 +101,7 @@ func (c *Validator) compile() (*jsonschema.Schema, error) {
 		if err != nil {
 			return nil, err
 		}
-		documents[file.Name] = document
+		documents.add(file.Name, document)
 	}
 	compiler := jsonschema.NewCompiler()
 	compiler.DefaultDraft(jsonschema.Draft7) // as in Confluent's registry
@@ -115,8 +120,35 @@ func (c *Validator) compile() (*jsonschema.Schema, error) {
 	return compiler.Compile(jsonBase)
 }
 
+// countBooleans counts the members of an object and of its arrays that may be the schemas true and false.
+func countBooleans(object map[string]any) (n int) {
+	for _, member := range object {
+		elements, ok := member.([]any)
+		if !ok {
+			elements = []any{member}
+		}
+		for _, element := range elements {
+			if _, ok := element.(bool); ok {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 // references are the only documents that a schema can load, by their names in the registry.
 type references map[string]any
+
+// add adds a document. It drops a $schema that could not be loaded, such as Snowplow's.
+func (r references) add(name string, document any) {
+	object, _ := document.(map[string]any)
+	if draft, ok := object["$schema"].(string); ok && !strings.Contains(draft, "://json-schema.org/") {
+		if _, err := r.Load(draft); err != nil {
+			delete(object, "$schema")
+		}
+	}
+	r[name] = document
+}
 
 // Load implements jsonschema.URLLoader. The compiler has resolved a relative name against the $id
 // of a schema, so the longest name that ends the URL is meant.

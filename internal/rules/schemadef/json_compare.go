@@ -21,24 +21,18 @@ func parseJSONSchema(files []Source) (*Definition, error) {
 	// The compiler has parsed this text, so nothing below fails.
 	text, _ := CompactJSON([]byte(files[len(files)-1].Text))
 	document, _ := ParseJSON(text)
-	canonical, err := json.Marshal(document)
 	return &Definition{
 		Format: JSON, Text: string(text), parsed: jsonSchema{v},
-		Fingerprints: []Fingerprint{FingerprintOf(string(JSON), string(canonical))},
-	}, err
+		Fingerprint: FingerprintOf(string(JSON), jsonText(document)),
+	}, nil
 }
 
 func (s jsonSchema) compare(writer reader, policy Policy, to *report) {
 	w := writer.(jsonSchema)
 	s.left, s.matching, w.left, w.matching = MaxValueBytes, 0, MaxValueBytes, 0
-	c := &jsonComparison{lenient: policy == Lenient, known: map[jsonPair]report{}, left: maxComparisonSteps}
+	c := &jsonComparison{lenient: policy == Lenient, known: map[jsonPair]report{}}
 	*to = c.includes(s.schema, w.schema, anyType)
 }
-
-const (
-	maxComparisonSteps = 5_000_000
-	maxComparisonDepth = 10_000
-)
 
 // jsonTypes is a set of the types of values. Here a number is one that is not an integer.
 type jsonTypes uint8
@@ -91,20 +85,14 @@ type jsonPair struct {
 }
 
 type jsonComparison struct {
+	steps
+
 	lenient bool
 	// known has the answers. A question that is still open counts as proved, which ends a recursion.
-	known       map[jsonPair]report
-	proved      []jsonPair // in order; each may rely on an earlier, open question
-	left, depth int
+	known  map[jsonPair]report
+	proved []jsonPair // in order; each may rely on an earlier, open question
 
 	anything, nothing *jsonschema.Schema // for absent and boolean keywords
-}
-
-// spend counts steps. It panics at the limits, so the caller needs Contain.
-func (c *jsonComparison) spend(steps int) {
-	if c.left -= steps; c.left < 0 || c.depth > maxComparisonDepth {
-		panic("it takes too many steps")
-	}
 }
 
 // schemaOf returns the value of a keyword as a schema.
@@ -150,7 +138,7 @@ func (c *jsonComparison) decide(r, w *jsonschema.Schema, types jsonTypes) (fault
 	if types == 0 {
 		return nil
 	}
-	if values, ok := listedValues(writers); ok {
+	if values, ok := listedValues(writers); ok && len(values) <= maxValidated {
 		return c.acceptsAll(r, w, values, types)
 	}
 	for _, part := range c.conjuncts(r) {
@@ -178,14 +166,6 @@ func (c *jsonComparison) decide(r, w *jsonschema.Schema, types jsonTypes) (fault
 		}
 	}
 	return faults
-}
-
-func (r *report) merge(other report) {
-	for _, f := range other {
-		if len(*r) < maxFaults && !slices.Contains(*r, f) {
-			*r = append(*r, f)
-		}
-	}
 }
 
 // conjuncts returns a schema, and all schemas that its values must match by $ref and allOf.
@@ -225,15 +205,26 @@ func listedValues(parts []*jsonschema.Schema) (values []any, ok bool) {
 	return nil, false
 }
 
+// maxValidated bounds the lists for acceptsAll, whose time grows with their square. Longer ones are compared
+// as sets.
+const maxValidated = 100
+
 // acceptsAll validates each value of a writer that lists its values.
 func (c *jsonComparison) acceptsAll(r, w *jsonschema.Schema, values []any, types jsonTypes) (faults report) {
+	read, _ := listedValues(c.conjuncts(r))
+	cost := 10 + len(values) + len(read)
 	for _, value := range values {
-		if c.spend(10 + len(values)/16); typeOf(value)&types != 0 && r.Validate(value) != nil && w.Validate(value) == nil {
-			text, _ := json.Marshal(value) // it was JSON before
-			faults.add(location(r, w), "the reader refuses the writer's value %s", text)
+		c.spend(cost)
+		if typeOf(value)&types != 0 && r.Validate(value) != nil && w.Validate(value) == nil {
+			faults.add(location(r, w), "the reader refuses the writer's value %s", jsonText(value))
 		}
 	}
 	return faults
+}
+
+func jsonText(value any) string {
+	text, _ := json.Marshal(value) // it was JSON before
+	return string(text)
 }
 
 func typeOf(value any) jsonTypes {
@@ -256,14 +247,14 @@ func typeOf(value any) jsonTypes {
 func (c *jsonComparison) union(
 	r *jsonschema.Schema, branches []*jsonschema.Schema, w *jsonschema.Schema, types jsonTypes,
 ) (faults report) {
-	accepts := func(branch, w *jsonschema.Schema, t jsonTypes) bool { return c.includes(branch, w, t) == nil }
 	for t := nullType; t <= objectType; t <<= 1 {
-		if t&types == 0 || slices.ContainsFunc(branches, func(b *jsonschema.Schema) bool { return accepts(b, w, t) }) ||
-			c.coversBranches(branches, w, t) {
+		accepts := func(branch *jsonschema.Schema) bool { return c.includes(branch, w, t) == nil }
+		if t&types == 0 || c.coversBranches(branches, w, t) || slices.ContainsFunc(branches, accepts) {
 			continue
 		}
 		candidates := slices.DeleteFunc(slices.Clone(branches), func(b *jsonschema.Schema) bool {
-			return slices.ContainsFunc(c.conjuncts(b), func(part *jsonschema.Schema) bool { return ownTypes(part)&t == 0 })
+			return slices.ContainsFunc(c.conjuncts(b),
+				func(part *jsonschema.Schema) bool { return ownTypes(part)&t == 0 })
 		})
 		if len(candidates) == 1 {
 			faults.merge(c.includes(candidates[0], w, t))
@@ -278,11 +269,15 @@ func (c *jsonComparison) union(
 func (c *jsonComparison) coversBranches(readers []*jsonschema.Schema, w *jsonschema.Schema, t jsonTypes) bool {
 	for _, part := range c.conjuncts(w) {
 		for _, writers := range unions(part) {
-			covered := true
+			covered, at := true, 0
 			for i := 0; i < len(writers) && covered; i++ {
-				fits := func(r *jsonschema.Schema) bool { return c.includes(r, writers[i], t) == nil }
-				// Most branches keep their position, so try that one first.
-				covered = i < len(readers) && fits(readers[i]) || slices.ContainsFunc(readers, fits)
+				// Most branches keep their order, so the search goes on at the last match.
+				covered = false
+				for tried := 0; tried < len(readers) && !covered; tried++ {
+					if covered = c.includes(readers[at], writers[i], t) == nil; !covered {
+						at = (at + 1) % len(readers)
+					}
+				}
 			}
 			if covered {
 				return true

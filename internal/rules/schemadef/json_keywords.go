@@ -81,9 +81,22 @@ func (k *keywords) same(a, b *jsonschema.Schema) bool {
 	return k.includes(a, b, anyType) == nil && k.includes(b, a, anyType) == nil
 }
 
-// values compares an enum or const with a writer that has neither.
+// values compares an enum or const.
 func (k *keywords) values(types jsonTypes) {
 	listed, _ := listedValues([]*jsonschema.Schema{k.r})
+	if written, ok := listedValues(k.writers); ok {
+		k.spend(len(listed) + len(written))
+		known := map[string]bool{}
+		for _, value := range listed {
+			known[jsonText(value)] = true
+		}
+		for _, value := range written {
+			if typeOf(value)&types != 0 && !known[jsonText(value)] {
+				k.fail("the reader refuses the writer's value %s", jsonText(value))
+			}
+		}
+		return
+	}
 	has := func(value any) bool { return slices.ContainsFunc(listed, func(v any) bool { return v == value }) }
 	if types&^(nullType|booleanType) != 0 || types&nullType != 0 && !has(nil) ||
 		types&booleanType != 0 && (!has(true) || !has(false)) {
@@ -94,11 +107,13 @@ func (k *keywords) values(types jsonTypes) {
 func (k *keywords) conditions() {
 	r := k.r
 	if r.Not != nil {
-		k.need("not", func(w *jsonschema.Schema) bool { return w.Not != nil && k.includes(w.Not, r.Not, anyType) == nil })
+		k.need("not",
+			func(w *jsonschema.Schema) bool { return w.Not != nil && k.includes(w.Not, r.Not, anyType) == nil })
 	}
 	if r.If != nil && (r.Then != nil || r.Else != nil) {
 		k.need("if", func(w *jsonschema.Schema) bool {
-			return w.If != nil && k.same(r.If, w.If) && k.includes(k.schemaOf(r.Then), k.schemaOf(w.Then), anyType) == nil &&
+			return w.If != nil && k.same(r.If, w.If) &&
+				k.includes(k.schemaOf(r.Then), k.schemaOf(w.Then), anyType) == nil &&
 				k.includes(k.schemaOf(r.Else), k.schemaOf(w.Else), anyType) == nil
 		})
 	}
@@ -158,7 +173,7 @@ func (k *keywords) items(s *jsonschema.Schema) (first []*jsonschema.Schema, rest
 		one, _ := s.Items.(*jsonschema.Schema)
 		first, rest = s.PrefixItems, k.schemaOf(cmp.Or(s.Items2020, one))
 	}
-	if rest == k.schemaOf(nil) {
+	if rest == k.schemaOf(nil) && k.countsUnevaluated(s) {
 		rest = k.schemaOf(s.UnevaluatedItems)
 	}
 	return first, rest
@@ -171,8 +186,10 @@ func (k *keywords) arrays() {
 		k.need("uniqueItems", func(w *jsonschema.Schema) bool { return w.UniqueItems })
 	}
 	if r.Contains != nil {
-		k.need("contains", func(w *jsonschema.Schema) bool { return w.Contains != nil && k.same(r.Contains, w.Contains) })
-		k.limits("Contains", func(s *jsonschema.Schema) (_, _ *int) { return cmp.Or(s.MinContains, new(1)), s.MaxContains })
+		k.need("contains",
+			func(w *jsonschema.Schema) bool { return w.Contains != nil && k.same(r.Contains, w.Contains) })
+		k.limits("Contains",
+			func(s *jsonschema.Schema) (_, _ *int) { return cmp.Or(s.MinContains, new(1)), s.MaxContains })
 	}
 	at := func(s *jsonschema.Schema, i int) (*jsonschema.Schema, bool) {
 		first, rest := k.items(s)
@@ -187,7 +204,8 @@ func (k *keywords) arrays() {
 		positions = max(positions, len(first))
 	}
 	for i := 0; i <= positions; i++ { // the last position stands for all further ones
-		if slices.ContainsFunc(k.writers, func(w *jsonschema.Schema) bool { return w.MaxItems != nil && *w.MaxItems <= i }) {
+		if slices.ContainsFunc(k.writers,
+			func(w *jsonschema.Schema) bool { return w.MaxItems != nil && *w.MaxItems <= i }) {
 			return
 		}
 		switch read, _ := at(r, i); {
@@ -244,7 +262,8 @@ func (k *keywords) dependencies(required map[string]bool) {
 		k.need("dependency of "+strconv.Quote(name), func(w *jsonschema.Schema) bool {
 			has, written := dependenciesOf(w, name)
 			k.spend(len(names) * (1 + len(has)/16))
-			return !slices.ContainsFunc(names, func(n string) bool { return !required[n] && !slices.Contains(has, n) }) &&
+			return !slices.ContainsFunc(names,
+				func(n string) bool { return !required[n] && !slices.Contains(has, n) }) &&
 				k.includes(k.schemaOf(schema), k.schemaOf(written), objectType) == nil
 		})
 	}

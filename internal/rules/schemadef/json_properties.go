@@ -16,7 +16,11 @@ func (k *keywords) properties() {
 		return
 	}
 	names := map[string]bool{}
-	for _, s := range append(k.nested(r), k.writers...) {
+	all := k.nested(r)
+	for _, w := range k.writers {
+		all = append(all, k.nested(w)...)
+	}
+	for _, s := range all {
 		k.spend(len(s.Properties))
 		for name := range s.Properties {
 			names[name] = true
@@ -33,7 +37,8 @@ func (k *keywords) properties() {
 	}
 	k.need("additionalProperties", func(w *jsonschema.Schema) bool {
 		for _, pattern := range patternsOf(w) {
-			if patternSchema(r, pattern) == nil && k.includes(k.others(r), w.PatternProperties[pattern], anyType) != nil {
+			if patternSchema(r, pattern) == nil &&
+				k.includes(k.others(r), w.PatternProperties[pattern], anyType) != nil {
 				return false
 			}
 		}
@@ -43,27 +48,10 @@ func (k *keywords) properties() {
 
 // others returns the schema of the properties that a schema does not describe.
 func (k *keywords) others(s *jsonschema.Schema) *jsonschema.Schema {
-	if s.AdditionalProperties == nil {
+	if s.AdditionalProperties == nil && k.countsUnevaluated(s) {
 		return k.schemaOf(s.UnevaluatedProperties)
 	}
 	return k.schemaOf(s.AdditionalProperties)
-}
-
-// nested returns the schemas whose properties count as described for s. With unevaluatedProperties, those
-// include its subschemas for the same value.
-func (k *keywords) nested(s *jsonschema.Schema) []*jsonschema.Schema {
-	if s.AdditionalProperties != nil || s.UnevaluatedProperties == nil {
-		return []*jsonschema.Schema{s}
-	}
-	all := k.conjuncts(s)
-	for i := 0; i < len(all); i++ {
-		for _, branch := range slices.Concat(all[i].AnyOf, all[i].OneOf, []*jsonschema.Schema{all[i].Then, all[i].Else}) {
-			if k.spend(1 + len(all)/16); branch != nil && !slices.Contains(all, branch) {
-				all = append(all, k.conjuncts(branch)...)
-			}
-		}
-	}
-	return all
 }
 
 // describing returns the schemas that a property must match by its name or by a pattern.
@@ -112,8 +100,9 @@ func (k *keywords) property(name string) {
 		switch open := written[len(written)-1].Bool != nil; {
 		case faults == nil, !known && open && k.lenient:
 		case !known && open:
-			k.faults.add(location(read), "the writer does not describe the property %q, so its records may have any value "+
-				"there; set additionalProperties to false from the first version on, or use the policy LENIENT", name)
+			k.faults.add(location(read),
+				"the writer does not describe the property %q, so its records may have any value "+
+					"there; set additionalProperties to false from the first version on, or use the policy LENIENT", name)
 		case !described && ownTypes(read) == 0:
 			k.fail("the reader does not allow the writer's property %q", name)
 		default:
@@ -131,7 +120,7 @@ func (k *keywords) pattern(pattern jsonschema.Regexp) {
 			return k.includes(read, same, anyType) == nil
 		}
 		for _, other := range patternsOf(w) {
-			if patternSchema(k.r, other) == nil && k.includes(read, w.PatternProperties[other], anyType) != nil {
+			if k.includes(read, w.PatternProperties[other], anyType) != nil {
 				return false
 			}
 		}

@@ -1,8 +1,10 @@
 package schemadef
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
+	"regexp/syntax"
 	"strings"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 )
 
 const (
+	// maxPatternSize limits the bytes and the instructions of all patterns of a schema.
+	maxPatternSize = 500_000
 	// maxMatching limits the time that one validation spends in patterns that need backtracking.
 	maxMatching = time.Second
 	// MaxBacktrackingPattern limits the bytes of such a pattern.
@@ -19,14 +23,55 @@ const (
 
 // compilePattern implements jsonschema.RegexpEngine. Go's engine comes first, because it takes
 // linear time. It lacks parts of ECMA-262, such as \u0020, lookarounds and long repetitions.
-func (c *Validator) compilePattern(text string) (jsonschema.Regexp, error) {
+func (c *Validator) compilePattern(text string) (_ jsonschema.Regexp, err error) {
+	// The compiler asks several times for each pattern.
+	if c.patterns[text] == nil {
+		if err := c.chargePattern(text); err != nil {
+			return nil, err
+		}
+		c.patterns[text], err = c.newPattern(text)
+	}
+	return c.patterns[text], err
+}
+
+// chargePattern estimates the instructions of a pattern before they take memory. Each repetition is
+// written out, and a class such as \pL has hundreds of ranges.
+func (c *Validator) chargePattern(text string) error {
+	const classCost = 100
+	c.patternSize += len(text) + classCost*strings.Count(strings.ToLower(text), `\p`)
+	if c.patternSize <= maxPatternSize {
+		if parsed, err := syntax.Parse(text, syntax.Perl); err == nil {
+			c.patternSize += instructions(parsed)
+		}
+	}
+	if c.patternSize > maxPatternSize {
+		return errors.New("the patterns of the schema are too large in all")
+	}
+	return nil
+}
+
+func instructions(re *syntax.Regexp) int {
+	n := 1 + len(re.Rune)/16
+	if re.Op == syntax.OpLiteral {
+		n = len(re.Rune)
+	}
+	for _, sub := range re.Sub {
+		n += instructions(sub) * max(re.Min, re.Max, 1)
+	}
+	return min(n, maxPatternSize+1)
+}
+
+func (c *Validator) newPattern(text string) (jsonschema.Regexp, error) {
 	linear, err := regexp.Compile(text)
-	if err == nil || len(text) > MaxBacktrackingPattern {
-		return linear, err
+	if err == nil {
+		return linear, nil
+	}
+	if len(text) > MaxBacktrackingPattern {
+		return nil, err
 	}
 	// Writers follow ECMA-262 with or without its flag u, or Java, which is close to the default.
-	for _, syntax := range []regexp2.RegexOptions{regexp2.ECMAScript | regexp2.Unicode, regexp2.ECMAScript, 0} {
-		if full, err := regexp2.Compile(text, syntax); err == nil {
+	for _, dialect := range []regexp2.RegexOptions{regexp2.ECMAScript | regexp2.Unicode, regexp2.ECMAScript, 0} {
+		if full, err := regexp2.Compile(text, dialect); err == nil {
 			full.MatchTimeout = maxMatching
 			return backtrackingPattern{full, c}, nil
 		}

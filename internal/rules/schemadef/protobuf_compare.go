@@ -1,6 +1,8 @@
 package schemadef
 
 import (
+	"fmt"
+
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
@@ -14,8 +16,9 @@ func (s protobufSchema) compare(writer reader, _ Policy, to *report) {
 		to.add("", "the reader has the package %q, but the writer %q", s.file.Package(), written.Package())
 		return
 	}
-	c := protobufComparison{report: to, seen: map[protoreflect.FullName]bool{}}
+	c := protobufComparison{report: to, seen: map[[2]protoreflect.FullName]bool{}}
 	c.declarations(visibleMessages(s.file), visibleMessages(written))
+	c.extensions(s.file.Extensions(), written.Extensions())
 }
 
 // visibleMessages returns the top-level messages of a file and of its public imports.
@@ -48,7 +51,7 @@ func list[T any](from interface {
 type protobufComparison struct {
 	*report
 
-	seen map[protoreflect.FullName]bool // the writer's messages that were compared
+	seen map[[2]protoreflect.FullName]bool // the pairs of messages that were compared
 }
 
 // declarations compares the messages of one scope. Any of them can be the type of a record.
@@ -65,15 +68,18 @@ func (c protobufComparison) declarations(readers, writers []protoreflect.Message
 		default:
 			c.message(r, w)
 			c.declarations(list(r.Messages()), list(w.Messages()))
+			c.extensions(r.Extensions(), w.Extensions())
 		}
 	}
 }
 
 func (c protobufComparison) message(r, w protoreflect.MessageDescriptor) {
-	if c.seen[w.FullName()] {
+	pair := [2]protoreflect.FullName{r.FullName(), w.FullName()}
+	if c.seen[pair] {
 		return
 	}
-	c.seen[w.FullName()] = true
+	c.seen[pair] = true
+	kept := keptOneofs(r, w)
 	for _, written := range list(w.Fields()) {
 		read := r.Fields().ByNumber(written.Number())
 		switch path := string(written.FullName()); {
@@ -82,8 +88,7 @@ func (c protobufComparison) message(r, w protoreflect.MessageDescriptor) {
 		case isRequired(written):
 			c.add(path, "the reader lacks this required field")
 		}
-		if group := oneofOf(written); group != nil && r.Oneofs().ByName(group.Name()) != nil &&
-			(read == nil || oneofOf(read) == nil) {
+		if group := oneofOf(written); kept[group] && (read == nil || oneofOf(read) == nil) {
 			c.add(string(written.FullName()), "the reader's oneof %s lacks this field", group.Name())
 		}
 	}
@@ -95,6 +100,34 @@ func (c protobufComparison) message(r, w protoreflect.MessageDescriptor) {
 	}
 	for _, group := range list(r.Oneofs()) {
 		c.oneof(group, w)
+	}
+}
+
+// keptOneofs returns the writer's oneofs that the reader has too, perhaps under another name.
+func keptOneofs(r, w protoreflect.MessageDescriptor) map[protoreflect.OneofDescriptor]bool {
+	kept := map[protoreflect.OneofDescriptor]bool{}
+	for _, written := range list(w.Fields()) {
+		read, group := r.Fields().ByNumber(written.Number()), oneofOf(written)
+		if group != nil && (r.Oneofs().ByName(group.Name()) != nil || read != nil && oneofOf(read) != nil) {
+			kept[group] = true
+		}
+	}
+	return kept
+}
+
+// extensions compares those of one scope that extend a message by the same number.
+func (c protobufComparison) extensions(readers, writers protoreflect.ExtensionDescriptors) {
+	place := func(f protoreflect.FieldDescriptor) string {
+		return fmt.Sprint(f.ContainingMessage().FullName(), " ", f.Number())
+	}
+	written := map[string]protoreflect.FieldDescriptor{}
+	for _, w := range list(writers) {
+		written[place(w)] = w
+	}
+	for _, r := range list(readers) {
+		if w := written[place(r)]; w != nil {
+			c.field(r, w)
+		}
 	}
 }
 
@@ -117,7 +150,8 @@ func (c protobufComparison) oneof(group protoreflect.OneofDescriptor, w protoref
 		case first == nil:
 			first = written
 		case oneofOf(written) == nil || oneofOf(written) != oneofOf(first):
-			c.add(string(read.FullName()), "the writer can set it together with %s, but the reader has both in the oneof %s",
+			c.add(string(read.FullName()),
+				"the writer can set it together with %s, but the reader has both in the oneof %s",
 				first.Name(), group.Name())
 		}
 	}
@@ -127,10 +161,8 @@ func (c protobufComparison) field(r, w protoreflect.FieldDescriptor) {
 	path := string(r.FullName())
 	switch {
 	case wireGroup(r.Kind()) != wireGroup(w.Kind()),
-		r.Message() != nil && !r.IsMap() && !w.IsMap() && r.Message().FullName() != w.Message().FullName():
+		r.Message() != nil && !sameMessage(r, w):
 		c.add(path, "field %d is %s in the reader, but %s in the writer", r.Number(), typeName(r), typeName(w))
-	case r.Message() != nil && (r.IsMap() || w.IsMap()):
-		c.entry(r, w)
 	case r.Message() != nil:
 		c.message(r.Message(), w.Message())
 	case r.IsList() != w.IsList() && wireGroup(r.Kind()) != protoreflect.BytesKind:
@@ -138,17 +170,17 @@ func (c protobufComparison) field(r, w protoreflect.FieldDescriptor) {
 	}
 }
 
-// entry compares a map with a map, or with the repeated message that has the same encoding.
-func (c protobufComparison) entry(r, w protoreflect.FieldDescriptor) {
-	for _, number := range []protoreflect.FieldNumber{1, 2} {
-		read, written := r.Message().Fields().ByNumber(number), w.Message().Fields().ByNumber(number)
-		if read == nil || written == nil || r.Cardinality() != w.Cardinality() || read.IsMap() || written.IsMap() {
-			c.add(string(r.FullName()), "field %d is %s in the reader, but %s in the writer",
-				r.Number(), typeName(r), typeName(w))
-			return
-		}
-		c.field(read, written)
+// sameMessage says whether two fields have the same message type. The entry of a map is named after its field,
+// so it stands for any repeated message with its two fields.
+func sameMessage(r, w protoreflect.FieldDescriptor) bool {
+	if !r.IsMap() && !w.IsMap() {
+		return r.Message().FullName() == w.Message().FullName()
 	}
+	isEntry := func(f protoreflect.FieldDescriptor) bool {
+		fields := f.Message().Fields()
+		return f.Cardinality() == protoreflect.Repeated && fields.ByNumber(1) != nil && fields.ByNumber(2) != nil
+	}
+	return isEntry(r) && isEntry(w)
 }
 
 // wireGroup returns one kind for all kinds that can read each other.

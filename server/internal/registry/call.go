@@ -76,6 +76,9 @@ func (c *call) run(ctx context.Context, r *route, path []string) (_ any, err err
 		c.config.Audit.Refused(c.caller, action, string(d))
 		return nil, subjects.Denied.With("%s needs the right %s. See `balsa acl add --help`.", c.caller.Principal, d)
 	}
+	if refers, ok := errors.AsType[*subjects.ReferenceError](err); ok {
+		return nil, refers.Refusal(c.sees(refers.By.Subject))
+	}
 	if err == nil && (r.method == http.MethodPut || r.method == http.MethodDelete) {
 		c.config.Logger.Info("changed the schema registry", "principal", c.caller.Principal.String(),
 			"call", action, "permanent", c.flag("permanent"))
@@ -108,7 +111,8 @@ func subjectName(text string) (string, error) {
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return "", subjects.InvalidSubject.With("The subject %q has a control character or invalid UTF-8.", name)
 	case name == "." || name == "..":
-		return "", subjects.InvalidSubject.With("A subject cannot be named %q, because clients drop that from a URL.", name)
+		return "", subjects.InvalidSubject.With("A subject cannot be named %q, because clients drop that from a URL.",
+			name)
 	case strings.HasPrefix(name, ":."):
 		return "", subjects.InvalidSubject.With("The subject %q names a context, but this registry has none.", name)
 	}
@@ -130,7 +134,8 @@ func (c *call) number() (int32, error) {
 	}
 	n, err := strconv.ParseInt(c.operand, 10, 32)
 	if err != nil || n < 1 && n != subjects.Latest {
-		return 0, subjects.InvalidVersion.With("The version %.50q is invalid: want a positive number or latest.", c.operand)
+		return 0, subjects.InvalidVersion.With("The version %.50q is invalid: want a positive number or latest.",
+			c.operand)
 	}
 	return int32(n), nil
 }

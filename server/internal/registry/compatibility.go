@@ -62,7 +62,8 @@ type verdict struct {
 // checkCompatibility compares with the version of the path, or without one as a registration would.
 func (c *call) checkCompatibility(ctx context.Context) (any, error) {
 	s, err := c.readSchema(ctx)
-	if refusal, ok := errors.AsType[*subjects.Error](err); ok && refusal.Code == subjects.InvalidSchema && c.flag("verbose") {
+	if refusal, ok := errors.AsType[*subjects.Error](err); ok && refusal.Code == subjects.InvalidSchema &&
+		c.flag("verbose") {
 		return verdict{Messages: []string{refusal.Message}}, nil
 	}
 	if err != nil {

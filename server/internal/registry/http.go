@@ -107,7 +107,8 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) registering.Answ
 	}
 	// Browsers send this header with each change. Any site could otherwise change a registry on localhost.
 	if c.method != http.MethodGet && r.Header.Get("Origin") != "" {
-		return encode(nil, subjects.Denied.With("The registry takes no changes from web pages: the request has an Origin."))
+		return encode(nil,
+			subjects.Denied.With("The registry takes no changes from web pages: the request has an Origin."))
 	}
 	var err error
 	if c.caller, err = h.identify(r); err != nil {

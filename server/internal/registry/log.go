@@ -17,6 +17,7 @@ import (
 	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/log/batch"
+	"balsa/server/cluster"
 	"balsa/server/internal/registry/subjects"
 )
 
@@ -73,12 +74,17 @@ func newReplica(c *Config) *replica {
 	return r
 }
 
-func (r *replica) exists() bool { return r.config.Image().TopicsByName[registering.Topic] != nil }
+func (r *replica) exists() bool { return hasLog(r.config.Image()) }
+
+func hasLog(image *cluster.Image) bool {
+	t := image.TopicsByName[registering.Topic]
+	return t != nil && t.Protected()
+}
 
 // follow keeps the state current until ctx ends, so that it answers ids during an outage.
 func (r *replica) follow(ctx context.Context) {
 	for ctx.Err() == nil {
-		if image := r.config.Image(); image.TopicsByName[registering.Topic] == nil {
+		if image := r.config.Image(); !hasLog(image) {
 			_, _ = r.config.WaitVersion(ctx, image.Version+1) // it fails only when ctx ends
 			continue
 		}

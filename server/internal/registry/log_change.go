@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -66,8 +65,8 @@ func (r *replica) decide(subject string, decide decision) (*subjects.Entry, erro
 	if !r.loaded {
 		return nil, unavailable(errCut)
 	}
-	site := subjects.Site{Cluster: image.ClusterID, Epoch: r.leader, Time: r.config.Now().Unix()}
-	e := r.state.Begin(site, image.NextProducer >= recoveryplan.ProducerMargin)
+	site := subjects.Site{Cluster: image.ClusterID, Epoch: r.leader}
+	e := r.state.Begin(site, image.NextProducer >= recoveryplan.ProducerMargin, r.config.Random())
 	e.Subject = subject
 	return e, decide(r.state, e)
 }
@@ -99,7 +98,6 @@ func (r *replica) commit(ctx context.Context, e *subjects.Entry) (won bool, err 
 		return false, subjects.NotPermitted.With("%v", err)
 	}
 	defer written()
-	e.Nonce = rand.Uint64() | 1 //nolint:gosec // it only tells writers apart
 	value := wire.Append(nil, e)
 	r.mu.Lock()
 	r.awaited, r.won = e.Nonce, false
@@ -141,7 +139,9 @@ func (r *replica) produce(ctx context.Context, value []byte) (offset int64, err 
 	p.Records = batch.Build([][]byte{value}, r.config.Now().UnixMilli())
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, timers.WaitMillis(logTimeout)
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: registering.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
+	req.Topics = []kmsg.ProduceRequestTopic{
+		{Topic: registering.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{p}},
+	}
 	resp, err := req.RequestWith(ctx, r.config.Client)
 	if err != nil {
 		return 0, err
@@ -178,7 +178,9 @@ func (r *replica) createTopic(ctx context.Context) error {
 		return subjects.Unavailable.With("The first schema needs all nodes to run a release with a registry: %v", err)
 	}
 	create := kmsg.NewPtrCreateTopicsRequest()
-	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: registering.Topic, NumPartitions: -1, ReplicationFactor: -1}}
+	create.Topics = []kmsg.CreateTopicsRequestTopic{
+		{Topic: registering.Topic, NumPartitions: -1, ReplicationFactor: -1},
+	}
 	created, err := create.RequestWith(ctx, r.config.Client)
 	if err == nil && len(created.Topics) == 1 && created.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
 		err = kafkaError(created.Topics[0].ErrorCode, created.Topics[0].ErrorMessage)
@@ -186,5 +188,8 @@ func (r *replica) createTopic(ctx context.Context) error {
 	if err != nil {
 		return unavailable(err)
 	}
-	return r.catchUp(ctx)
+	if err := r.catchUp(ctx); err != nil || r.exists() {
+		return err
+	}
+	return subjects.NotPermitted.With("An ordinary topic has the registry's name %s. Delete it.", registering.Topic)
 }

@@ -61,7 +61,7 @@ func (c *call) parse(ctx context.Context, body *registering.Schema, lenient bool
 			return subjects.InvalidSchema.With("Invalid %s schema: %v.%s", format, err, typeHint(body))
 		}
 		fingerprint := schemadef.FingerprintOf("unparsed", string(format), body.Schema)
-		s.definition = &schemadef.Definition{Text: body.Schema, Fingerprints: []schemadef.Fingerprint{fingerprint}}
+		s.definition = &schemadef.Definition{Text: body.Schema, Fingerprint: fingerprint}
 		return nil
 	})
 	if err == nil {
@@ -85,7 +85,9 @@ func typeHint(body *registering.Schema) string {
 	return " For Protobuf or JSON Schema, set schemaType."
 }
 
-func (c *call) resolve(ctx context.Context, format schemadef.Format, body *registering.Schema) (*subjects.Resolved, error) {
+func (c *call) resolve(
+	ctx context.Context, format schemadef.Format, body *registering.Schema,
+) (*subjects.Resolved, error) {
 	resolve := func(s *subjects.State) (*subjects.Resolved, error) {
 		return s.Resolve(format, body.Schema, body.References)
 	}

@@ -104,7 +104,8 @@ func (c *call) schemaByID(ctx context.Context) (any, error) { return c.schema(ct
 func (c *call) schemaByGUID(ctx context.Context) (any, error) { return c.schema(ctx, c.idOfGUID) }
 
 func (c *call) idsOfGUID(ctx context.Context) (any, error) {
-	v, err := peek(ctx, c.log, func(s *subjects.State) (subjects.Version, error) { return c.firstUse(s, c.idOfGUID(s)) })
+	v, err := peek(ctx, c.log,
+		func(s *subjects.State) (subjects.Version, error) { return c.firstUse(s, c.idOfGUID(s)) })
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +152,8 @@ func (c *call) names(s *subjects.State, want subjects.Selection) []string {
 }
 
 func (c *call) listSubjects(ctx context.Context) (any, error) {
-	return view(ctx, c.log, func(s *subjects.State) ([]string, error) { return page(c, c.names(s, c.selection())), nil })
+	return view(ctx, c.log,
+		func(s *subjects.State) ([]string, error) { return page(c, c.names(s, c.selection())), nil })
 }
 
 // maxListBytes bounds the texts in one answer.
@@ -173,7 +175,8 @@ func (c *call) listSchemas(ctx context.Context) (any, error) {
 	for i := 0; i < len(found) && err == nil; i++ {
 		all[i], err = c.describe(found[i])
 		if size += len(all[i].Schema) + len(all[i].Metadata) + len(all[i].RuleSet); size > maxListBytes {
-			err = subjects.BadRequest.With("These schemas have more than %d MiB. Ask with offset and limit.", maxListBytes>>20)
+			err = subjects.BadRequest.With("These schemas have more than %d MiB. Ask with offset and limit.",
+				maxListBytes>>20)
 		}
 	}
 	return all, err
@@ -218,7 +221,8 @@ func (c *call) referrers(ctx context.Context) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := view(ctx, c.log, func(s *subjects.State) ([]subjects.Version, error) { return s.Referrers(c.subject, number) })
+	all, err := view(ctx, c.log,
+		func(s *subjects.State) ([]subjects.Version, error) { return s.Referrers(c.subject, number) })
 	var ids []int32
 	for _, v := range all {
 		ids = append(ids, v.ID)
@@ -228,6 +232,8 @@ func (c *call) referrers(ctx context.Context) (any, error) {
 }
 
 func (c *call) clusterID(context.Context) (any, error) {
-	clusters := map[string]string{"kafka-cluster": c.config.Image().ClusterID, "schema-registry-cluster": "schema-registry"}
+	clusters := map[string]string{
+		"kafka-cluster": c.config.Image().ClusterID, "schema-registry-cluster": "schema-registry",
+	}
 	return map[string]any{"scope": map[string]any{"path": []string{}, "clusters": clusters}}, nil
 }

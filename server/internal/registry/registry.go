@@ -38,6 +38,7 @@ type Config struct {
 	Audit   *access.Audit // may be nil
 	Bounds  *bounds.Guard
 	Now     func() time.Time
+	Random  func() uint64
 	Logger  *slog.Logger
 }
 

@@ -127,7 +127,7 @@ func encode(value any, err error) registering.Answer {
 	if err != nil {
 		refusal, ok := errors.AsType[*subjects.Error](err)
 		if !ok {
-			refusal = &subjects.Error{Code: subjects.Unavailable, Message: "The call has not ended: " + err.Error() + "."}
+			refusal = &subjects.Error{Code: subjects.Unavailable, Message: "The call was cut off: " + err.Error()}
 		}
 		status, value = refusal.Code.Status(), refusal
 	}

@@ -138,8 +138,8 @@ func (c *call) importVersion(ctx context.Context) (_ any, err error) {
 	if err := c.decode(&body); err != nil {
 		return nil, err
 	}
-	if body.ID < 1 || body.Version < 1 {
-		return nil, subjects.InvalidSchema.With("An import needs a positive id and version.")
+	if body.ID < 1 {
+		return nil, subjects.InvalidSchema.With("An import needs a positive id.")
 	}
 	subject, err := subjectName(body.Subject)
 	if err == nil {

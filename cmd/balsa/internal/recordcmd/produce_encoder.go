@@ -55,6 +55,10 @@ func (e *partEncoder) encode(record *kgo.Record, was partEncoding, source string
 		e.warnf("keys that were read from %s without a schema keep their bytes; `--key-subject %s` encodes them",
 			e.topic, e.subject)
 	default:
+		if !e.chosen && !e.named && e.latest.IsOneOfSeveral() { // a new version may have another message first
+			e.warnf("%[1]ss are written as %[2]s, the schema's first message; --%[1]s-message names one",
+				e.part, e.latest.Schema.Message)
+		}
 		return e.write(e.latest, record)
 	}
 	return nil

@@ -22,7 +22,7 @@ type SchemaFlags struct {
 }
 
 const (
-	registryHint   = "check the registry, and try again; `--schema-registry none` sends the bytes as they are"
+	registryHint   = "check the registry and --schema-registry, and try again"
 	noRegistryHint = "start the nodes with --registry-listen, or name another registry with --schema-registry"
 )
 

@@ -3,6 +3,7 @@ package schemacmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -40,13 +41,21 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 			if _, err := api.Version(ctx, c.Subject, number, true); err != nil {
 				return err
 			}
-			if _, err := api.Version(ctx, c.Subject, number, false); err == nil {
+			if live, _ := api.Versions(ctx, c.Subject, false); number == 0 && live != nil ||
+				slices.Contains(live, number) {
 				return cli.Failf("delete it without --permanent first", "%s is not deleted yet", what)
 			}
 			if err := c.ConfirmLoss(ctx, std, what+" for good, so that its records cannot be decoded"); err != nil {
 				return err
 			}
 		}
+		before, _ := api.Level(ctx, c.Subject) // it only adds a warning
+		defer func() {
+			if after, err := api.Level(ctx, c.Subject); err == nil && before != "" && after != before {
+				cli.Warnf(std, "the level %s went with the subject's last version; new versions are checked by %s",
+					before, after)
+			}
+		}()
 		switch err := api.Delete(ctx, c.Subject, number, c.Permanent); {
 		case schemas.IsRefusal(err, sr.ErrSubjectSoftDeleted.Code, sr.ErrSchemaVersionSoftDeleted.Code):
 			fmt.Fprintf(std.Out, "%s is deleted already\n", what)

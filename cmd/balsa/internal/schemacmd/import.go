@@ -85,7 +85,7 @@ func (c *ImportCmd) print(std *cli.Streams, result *schemas.Imported) (err error
 	if c.JSON() {
 		err = cli.PrintJSON(std.Out, result)
 	} else {
-		for _, p := range result.LeftOut {
+		for _, p := range result.Notes {
 			cli.Warnf(std, "%s: %s", subjectOf(p), p.Reason)
 		}
 		for _, p := range result.Failed {

@@ -52,7 +52,8 @@ func (f *schemaFile) read(ctx context.Context, std *cli.Streams) (s registering.
 	case err != nil:
 		return s, cli.Usagef("", "read the schema: %w", err)
 	case len(text) > schemadef.MaxSchemaBytes:
-		return s, cli.Usagef("", "%s is larger than %d MiB, the limit of a schema", f.File, schemadef.MaxSchemaBytes>>20)
+		return s, cli.Usagef("", "%s is larger than %d MiB, the limit of a schema", f.File,
+			schemadef.MaxSchemaBytes>>20)
 	case !utf8.Valid(text):
 		return s, cli.Usagef("save it as UTF-8", "%s is neither UTF-8 nor UTF-16", f.File)
 	}
@@ -89,13 +90,17 @@ func formatOf(name string, text []byte) schemadef.Format {
 	var object map[string]any
 	_ = json.Unmarshal(text, &object) // the registry reports mistakes
 	kind, named := object["type"].(string)
-	if object["$schema"] != nil || object != nil && !named || slices.Contains([]string{"object", "integer", "number"}, kind) {
+	if object["$schema"] != nil || object != nil && !named ||
+		slices.Contains([]string{"object", "integer", "number"}, kind) {
 		return schemadef.JSON
 	}
 	return schemadef.Avro
 }
 
-type registerCmd struct{ schemaFile }
+type registerCmd struct {
+	schemaFile
+	ID int32 `name:"id" placeholder:"N" help:"Give a lost id its schema again, as a deleted version."`
+}
 
 // Help is shown below the flags.
 func (c *registerCmd) Help() string {
@@ -110,6 +115,9 @@ func (c *registerCmd) Run(ctx context.Context, std *cli.Streams) error {
 	schema, err := c.read(ctx, std)
 	if err != nil {
 		return err
+	}
+	if c.ID != 0 {
+		return c.store(ctx, std, schema)
 	}
 	return c.with(ctx, func(api *schemas.API) error {
 		did := "kept"
@@ -126,6 +134,28 @@ func (c *registerCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return cli.PrintJSON(std.Out, s)
 		}
 		fmt.Fprintln(std.Out, did, describe(&s))
+		return nil
+	})
+}
+
+// store answers --id. The registry would take an invalid text for one of another registry, and the id would
+// keep it for ever.
+func (c *registerCmd) store(ctx context.Context, std *cli.Streams, schema registering.Schema) error {
+	return withBuiltin(ctx, &c.Connection, func(api *schemas.API) error {
+		if _, err := api.LookUp(ctx, c.Subject, schema); err != nil && !schemas.IsRefusal(err, http.StatusNotFound) {
+			return err
+		}
+		if err := api.Store(ctx, c.Subject, c.ID, schema); err != nil {
+			return err
+		}
+		s, err := api.ByID(ctx, c.ID)
+		if err != nil {
+			return err
+		}
+		if c.JSON() {
+			return cli.PrintJSON(std.Out, s)
+		}
+		fmt.Fprintf(std.Out, "id %d decodes records; the latest version of %s is unchanged\n", c.ID, c.Subject)
 		return nil
 	})
 }

@@ -57,7 +57,8 @@ func withBuiltin(ctx context.Context, c *connect.Connection, run func(*schemas.A
 		return err
 	}
 	if registry == nil {
-		return cli.Failf("start each node with `--registry-listen localhost:8081`", "the cluster has no schema registry")
+		return cli.Failf("start each node with `--registry-listen localhost:8081`",
+			"the cluster has no schema registry")
 	}
 	return explain(run(registry.API(c.Timeout)))
 }

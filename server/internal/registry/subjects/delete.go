@@ -1,5 +1,9 @@
 package subjects
 
+import (
+	"fmt"
+)
+
 // DeleteVersion deletes a version of the entry's subject softly, or for good if it was deleted softly before.
 // It returns the version's number.
 func (s *State) DeleteVersion(e *Entry, number int32, permanent bool) (int32, error) {
@@ -15,10 +19,12 @@ func (s *State) DeleteVersion(e *Entry, number int32, permanent bool) (int32, er
 	case err != nil:
 		return 0, err
 	case v.deleted && !permanent:
-		return 0, VersionDeleted.With("Subject '%s' Version %d was soft deleted. Set permanent=true to delete permanently.",
+		return 0, VersionDeleted.With(
+			"Subject '%s' Version %d was soft deleted. Set permanent=true to delete permanently.",
 			e.Subject, v.number)
 	case !v.deleted && permanent:
-		return 0, VersionNotSoftDeleted.With("Subject '%s' Version %d must be soft deleted before a permanent deletion.",
+		return 0, VersionNotSoftDeleted.With(
+			"Subject '%s' Version %d must be soft deleted before a permanent deletion.",
 			e.Subject, v.number)
 	}
 	return v.number, s.delete(e, []*version{v}, permanent)
@@ -31,7 +37,8 @@ func (s *State) DeleteSubject(e *Entry, permanent bool) (numbers []int32, err er
 	case err != nil:
 		return nil, err
 	case b.live == 0 && !permanent:
-		return nil, SubjectDeleted.With("Subject '%s' was soft deleted. Set permanent=true to delete permanently.", b.name)
+		return nil, SubjectDeleted.With("Subject '%s' was soft deleted. Set permanent=true to delete permanently.",
+			b.name)
 	case b.live > 0 && permanent:
 		return nil, SubjectNotSoftDeleted.With("Subject '%s' must be soft deleted before a permanent deletion.", b.name)
 	}
@@ -59,8 +66,7 @@ func (s *State) delete(e *Entry, all []*version, permanent bool) error {
 		for _, referrer := range v.referrers {
 			for _, use := range referrer.uses {
 				if !going[use] && (permanent || !use.deleted) {
-					return Referenced.With("Schema %d refers to version %d of subject '%s'. Delete it first, in the same way.",
-						referrer.ID, v.number, e.Subject)
+					return &ReferenceError{v.public(), use.public()}
 				}
 			}
 		}
@@ -74,4 +80,21 @@ func (s *State) delete(e *Entry, all []*version, permanent bool) error {
 		s.set(e, Settings{})
 	}
 	return nil
+}
+
+// ReferenceError refuses the deletion of a version that another one needs.
+type ReferenceError struct{ Used, By Version }
+
+func (e *ReferenceError) Error() string { return e.Refusal(true).Error() }
+
+// Refusal returns the error for a client. It names the other version's subject only if named is set.
+func (e *ReferenceError) Refusal(named bool) error {
+	by, how := fmt.Sprintf("Schema %d", e.By.ID), "Delete that first."
+	if named {
+		by += fmt.Sprintf(", version %d of subject '%s',", e.By.Number, e.By.Subject)
+	}
+	if e.Used.Deleted {
+		how = "Delete that permanently first."
+	}
+	return Referenced.With("%s refers to version %d of subject '%s'. %s", by, e.Used.Number, e.Used.Subject, how)
 }

@@ -1,11 +1,8 @@
 package subjects
 
 import (
-	"time"
-
 	"balsa/internal/rules/recoveryplan"
 	"balsa/internal/rules/registering"
-	"balsa/internal/rules/schemadef"
 	"balsa/internal/wire"
 )
 
@@ -37,11 +34,10 @@ type Position struct {
 	Site
 }
 
-// Site says where and when an entry was decided.
+// Site says where an entry was decided.
 type Site struct {
 	Cluster string // its id
 	Epoch   int32  // of the log's leader
-	Time    int64  // seconds since 1970
 }
 
 // Changes says whether a decision has filled the entry.
@@ -49,28 +45,23 @@ func (e *Entry) Changes() bool {
 	return e.reserves || e.Settings != nil || len(e.Put)+len(e.Erase) > 0
 }
 
-const (
-	// lostIDs is the least number of ids that are skipped when the log may have lost its end.
-	lostIDs = 10_000_000
-	// A further id is skipped for each second since the last entry, so that two restores of one backup
-	// give different ids. firstSecond stands for the last entry of an empty log: 2027-01-01.
-	firstSecond = 1_798_761_600
-	mostSeconds = int64(10 * 365 * 24 * time.Hour / time.Second)
-)
+// lostIDs is the least number of ids that are skipped when the log may have lost its end.
+const lostIDs = 10_000_000
 
 // recovered says whether a recovery may lie between two epochs.
 func recovered(before, after int32) bool { return after-before >= recoveryplan.TermMargin }
 
 // Begin returns an entry for the next decision. After a restore or a recovery, clients and records may know
 // ids that the log lacks, so new ids then begin far beyond them. rewound says that the cluster may have had
-// either; only an empty log needs to be told.
-func (s *State) Begin(at Site, rewound bool) *Entry {
-	e := &Entry{Position: Position{Sequence: s.last.Sequence + 1, NextID: s.last.NextID, Site: at}}
+// either; only an empty log needs to be told. nonce is random. It also varies the skip, so that two restores
+// of one backup go on with different ids.
+func (s *State) Begin(at Site, rewound bool, nonce uint64) *Entry {
+	e := &Entry{Position: Position{Sequence: s.last.Sequence + 1, NextID: s.last.NextID, Site: at}, Nonce: nonce}
 	if s.last.Sequence > 0 {
 		rewound = at.Cluster != s.last.Cluster
 	}
 	if rewound || recovered(s.last.Epoch, at.Epoch) {
-		e.NextID += lostIDs + min(max(at.Time-max(s.last.Time, firstSecond), 0), mostSeconds)
+		e.NextID += lostIDs + int64(nonce%lostIDs)
 	}
 	return e
 }
@@ -89,7 +80,6 @@ func (e *Entry) Fields(f *wire.Fields) {
 	wire.Int(f, &e.NextID)
 	f.Str(&e.Cluster)
 	wire.Int(f, &e.Epoch)
-	wire.Int(f, &e.Time)
 	wire.Fixed64(f, &e.Nonce)
 	f.Str(&e.Subject)
 	wire.Pointer(f, &e.Schema, func(s *Schema) { s.fields(f) })
@@ -105,7 +95,7 @@ func (e *Entry) Fields(f *wire.Fields) {
 func (s *Schema) fields(f *wire.Fields) {
 	wire.Int(f, &s.ID)
 	wire.ID(f, &s.GUID)
-	wire.ListOrNil(f, &s.Keys, 16, func(key *schemadef.Fingerprint) { wire.ID(f, key) })
+	wire.ID(f, &s.Key)
 	f.Str(&s.Metadata)
 	f.Str(&s.RuleSet)
 	f.Str((*string)(&s.Format))

@@ -49,8 +49,12 @@ func (s *State) Versions(name string, want Selection) (all []Version, err error)
 	return all, nil
 }
 
-// Version returns one version of a subject. With deleted it also finds one that is deleted softly.
+// Version returns one version of a subject. With deleted it also finds one that is deleted softly. It always
+// finds one that a schema refers to, because some clients would otherwise fail at old records.
 func (s *State) Version(name string, number int32, deleted bool) (Version, error) {
+	if v := s.subjects[name].find(number); v != nil && len(v.referrers) > 0 {
+		return v.public(), nil
+	}
 	v, err := s.version(name, number, deleted)
 	if err != nil {
 		return Version{}, err
@@ -82,9 +86,11 @@ func (s *State) WithProperties(name string, want map[string]string, deleted bool
 		return Version{}, err
 	}
 	for v := range b.newestFirst(deleted) {
-		has, matches := v.schema.properties(), true
+		has, matches := v.schema.properties, true
 		for key, value := range want {
-			matches = matches && has[key] == value
+			if matches = has[key] == value && value != ""; !matches {
+				break
+			}
 		}
 		if matches {
 			return v.public(), nil
@@ -93,7 +99,7 @@ func (s *State) WithProperties(name string, want map[string]string, deleted bool
 	return Version{}, NoSchema.With("No version of subject '%s' has this metadata.", name)
 }
 
-func (s *Schema) properties() map[string]string {
+func (s *Schema) parseProperties() map[string]string {
 	var metadata struct {
 		Properties map[string]string `json:"properties"`
 	}
@@ -105,7 +111,7 @@ func (s *Schema) properties() map[string]string {
 func (s *State) IDOf(guid [16]byte) int32 {
 	if at := s.byGUID[guid]; at != nil {
 		// An import can bring several ids for one GUID, of which the first may be deleted for good.
-		for _, same := range s.byKey[at.Keys[0]] {
+		for _, same := range s.byKey[at.Key] {
 			if same.GUID == guid && len(same.uses) > 0 {
 				return same.ID
 			}

@@ -65,7 +65,8 @@ func (r *resolver) find(ref registering.Reference) (*version, error) {
 			ref.Name, ref.Version, ref.Subject)
 	}
 	if v.schema.Format != r.Format {
-		return nil, InvalidSchema.With("The reference %q is %s, but the schema is %s.", ref.Name, v.schema.Format, r.Format)
+		return nil, InvalidSchema.With("The reference %q is %s, but the schema is %s.", ref.Name, v.schema.Format,
+			r.Format)
 	}
 	return v, nil
 }
@@ -100,7 +101,7 @@ type Candidate struct {
 	ids []int32 // of its references
 }
 
-// Candidate returns the schema of a parsed text. The keys cover the ids of the references, because the
+// Candidate returns the schema of a parsed text. The key covers the ids of the references, because the
 // number of a version can be used again after a permanent deletion.
 func (r *Resolved) Candidate(d *schemadef.Definition, metadata, ruleSet string) (*Candidate, error) {
 	c := &Candidate{ids: r.ids, Schema: Schema{
@@ -121,10 +122,7 @@ func (r *Resolved) Candidate(d *schemadef.Definition, metadata, ruleSet string) 
 		references[i] = fmt.Sprintf("%q %q %d %d", ref.Name, ref.Subject, ref.Version, r.ids[i])
 	}
 	slices.Sort(references)
-	references = slices.Compact(references)
-	for _, text := range d.Fingerprints {
-		c.Keys = append(c.Keys, schemadef.FingerprintOf(append(references, string(text[:]))...))
-	}
+	c.Key = schemadef.FingerprintOf(append(slices.Compact(references), string(d.Fingerprint[:]))...)
 	return c, nil
 }
 
@@ -132,7 +130,8 @@ func (r *Resolved) Candidate(d *schemadef.Definition, metadata, ruleSet string) 
 // before it.
 func (s *State) checkReferences(c *Candidate, deleted bool) error {
 	for i, ref := range c.References {
-		if v := s.subjects[ref.Subject].find(ref.Version); v == nil || v.schema.ID != c.ids[i] || v.deleted && !deleted {
+		if v := s.subjects[ref.Subject].find(ref.Version); v == nil || v.schema.ID != c.ids[i] || v.deleted &&
+			!deleted {
 			return InvalidSchema.With("The reference %q names version %d of subject '%s', which is deleted.",
 				ref.Name, ref.Version, ref.Subject)
 		}

@@ -26,7 +26,7 @@ func (s *State) LookUp(name string, c *Candidate, deleted bool) (Version, error)
 }
 
 func (s *State) lookUp(b *subject, c *Candidate, deleted bool) (newest *version) {
-	for _, at := range s.byKey[c.Keys[0]] {
+	for _, at := range s.byKey[c.Key] {
 		if cmp.Or(c.Metadata, at.Metadata) != at.Metadata || cmp.Or(c.RuleSet, at.RuleSet) != at.RuleSet {
 			continue
 		}
@@ -75,10 +75,10 @@ func (s *State) Predecessors(name string, c *Candidate) (all []Version) {
 	}
 	group := ""
 	if config.Group != "" {
-		group = s.inherit(name, c).properties()[config.Group]
+		group = s.inherit(name, c).parseProperties()[config.Group]
 	}
 	for v := range s.subjects[name].newestFirst(false) {
-		if group != "" && v.schema.properties()[config.Group] != group {
+		if group != "" && v.schema.properties[config.Group] != group {
 			continue
 		}
 		if all = append(all, v.public()); !config.Level.transitive() {
@@ -105,7 +105,8 @@ func (s *State) Register(e *Entry, c *Candidate, number int32, check func([]Vers
 	case importing:
 		return Version{}, NotPermitted.With("%s is in import mode, so a schema needs an id.", describe(e.Subject))
 	case c.ID != 0:
-		return Version{}, NotPermitted.With("%s is not in import mode, so the registry chooses the id.", describe(e.Subject))
+		return Version{}, NotPermitted.With("%s is not in import mode, so the registry chooses the id.",
+			describe(e.Subject))
 	}
 	next, err := b.nextNumber()
 	if err == nil && cmp.Or(number, next) != next {
@@ -146,13 +147,12 @@ func (b *subject) nextNumber() (int32, error) {
 
 // same says whether two schemas may have one id.
 func (s *Schema) same(other *Schema) bool {
-	return s.Metadata == other.Metadata && s.RuleSet == other.RuleSet &&
-		slices.ContainsFunc(s.Keys, func(key schemadef.Fingerprint) bool { return slices.Contains(other.Keys, key) })
+	return s.Key == other.Key && s.Metadata == other.Metadata && s.RuleSet == other.RuleSet
 }
 
 // identify gives a schema the id that it has had before, or else a new one.
 func (s *State) identify(e *Entry, schema *Schema) (*Schema, error) {
-	for _, at := range s.byKey[schema.Keys[0]] {
+	for _, at := range s.byKey[schema.Key] {
 		if at.same(schema) {
 			return e.use(at, schema), nil
 		}
@@ -172,27 +172,33 @@ func (e *Entry) use(at *stored, equal *Schema) *Schema {
 		return at.Schema
 	}
 	e.Schema = new(*equal)
-	e.Schema.ID, e.Schema.GUID, e.Schema.Keys = at.ID, at.GUID, at.Keys
+	e.Schema.ID, e.Schema.GUID = at.ID, at.GUID
 	return e.Schema
 }
 
 // ownGUID derives a GUID from the content, as a UUID of version 8.
 func (s *Schema) ownGUID() [16]byte {
-	guid := schemadef.FingerprintOf(string(s.Keys[0][:]), s.Metadata, s.RuleSet)
+	guid := schemadef.FingerprintOf(string(s.Key[:]), s.Metadata, s.RuleSet)
 	guid[6], guid[8] = guid[6]&0x0f|0x80, guid[8]&0x3f|0x80
 	return guid
 }
 
 // Import stores a version of another registry under its id, and under its number unless that is 0. It checks no
-// compatibility and no mode. It never changes the schema of an id or a version, and undoes no deletion.
+// compatibility and no mode. It never changes the schema of an id or a version, and undoes no soft deletion.
 func (s *State) Import(e *Entry, c *Candidate, number int32, deleted bool) (_ Version, err error) {
 	b, schema := s.subjects[e.Subject], new(c.Schema)
+	at := s.byID[c.ID]
+	if at != nil && number == 0 {
+		if uses := b.withSchema(at); uses != nil && (deleted || !uses[0].deleted) {
+			number, deleted = uses[0].number, uses[0].deleted
+		}
+	}
 	if number == 0 {
 		if number, err = b.nextNumber(); err != nil {
 			return Version{}, err
 		}
 	}
-	at, v := s.byID[c.ID], b.find(number)
+	v := b.find(number)
 	if schema.GUID == [16]byte{} {
 		schema.GUID = schema.ownGUID()
 	}
@@ -202,7 +208,8 @@ func (s *State) Import(e *Entry, c *Candidate, number int32, deleted bool) (_ Ve
 	case at == nil && namesake != nil && !namesake.same(schema):
 		return Version{}, NotPermitted.With("The GUID belongs to schema %d here, which is another one.", namesake.ID)
 	case v != nil && v.schema != at:
-		return Version{}, NotPermitted.With("Version %d of subject '%s' has the id %d here.", number, e.Subject, v.schema.ID)
+		return Version{}, NotPermitted.With("Version %d of subject '%s' has the id %d here.", number, e.Subject,
+			v.schema.ID)
 	case v != nil && (v.deleted || !deleted):
 		return v.public(), nil
 	}

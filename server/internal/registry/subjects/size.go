@@ -12,7 +12,8 @@ const (
 	historyDivisor = 16
 )
 
-func (s *Schema) identitySize() int64 { return int64(schemaBytes + len(s.Metadata) + len(s.RuleSet)) }
+// identitySize counts the metadata several times, because its properties are also kept in a map.
+func (s *Schema) identitySize() int64 { return int64(schemaBytes + 6*len(s.Metadata) + len(s.RuleSet)) }
 
 func (s *Schema) textSize() int64 {
 	n := len(s.Text) + len(s.Serialized)

@@ -18,8 +18,8 @@ import (
 type Schema struct {
 	ID   int32
 	GUID [16]byte
-	// Keys identify the text with the ids of its references. A look-up finds the schema by any of them.
-	Keys              []schemadef.Fingerprint
+	Key  schemadef.Fingerprint // of the text, with the ids of its references
+
 	Metadata, RuleSet string // JSON in a canonical form, or empty
 
 	Format     schemadef.Format
@@ -40,8 +40,9 @@ type Version struct {
 type stored struct {
 	*Schema // without its text if there are no uses
 
-	uses    []*version
-	charged *subject // pays for the text
+	properties map[string]string // of the metadata
+	uses       []*version
+	charged    *subject // pays for the text
 }
 
 type version struct {
@@ -78,7 +79,8 @@ func (b *subject) find(number int32) *version {
 }
 
 func (b *subject) search(number int32) (int, bool) {
-	return slices.BinarySearchFunc(b.versions, number, func(v *version, n int32) int { return cmp.Compare(v.number, n) })
+	return slices.BinarySearchFunc(b.versions, number,
+		func(v *version, n int32) int { return cmp.Compare(v.number, n) })
 }
 
 // newestFirst returns the versions from the latest on. b may be nil.
@@ -152,14 +154,12 @@ func (s *State) Apply(e *Entry, epoch int32) bool {
 func (s *State) define(schema *Schema, by *subject) {
 	at := s.byID[schema.ID]
 	if at == nil {
-		at = &stored{}
+		at = &stored{properties: schema.parseProperties()}
 		s.byID[schema.ID], by.size = at, by.size+schema.identitySize()
 		if s.byGUID[schema.GUID] == nil {
 			s.byGUID[schema.GUID] = at
 		}
-		for _, key := range schema.Keys {
-			s.byKey[key] = append(s.byKey[key], at)
-		}
+		s.byKey[schema.Key] = append(s.byKey[schema.Key], at)
 	}
 	at.Schema, at.charged = schema, by
 	by.size += schema.textSize()
@@ -219,6 +219,6 @@ func (s *State) dropText(at *stored) {
 		}
 	}
 	at.charged.size -= at.textSize()
-	at.Schema = &Schema{ID: at.ID, GUID: at.GUID, Keys: at.Keys, Metadata: at.Metadata, RuleSet: at.RuleSet}
+	at.Schema = &Schema{ID: at.ID, GUID: at.GUID, Key: at.Key, Metadata: at.Metadata, RuleSet: at.RuleSet}
 	at.charged = nil
 }

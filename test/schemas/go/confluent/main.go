@@ -123,7 +123,8 @@ func (c client) read() {
 		j := c.Jobs[*m.TopicPartition.Topic]
 		var key job.Customer
 		value, err := c.decode(j, m)
-		job.Print(j.Topic, &key, value, errors.Join(err, keys.DeserializeWithHeadersInto(j.Topic, m.Headers, m.Key, &key)))
+		job.Print(j.Topic, &key, value,
+			errors.Join(err, keys.DeserializeWithHeadersInto(j.Topic, m.Headers, m.Key, &key)))
 	}
 }
 
