@@ -12,7 +12,7 @@ set -euo pipefail
 
 # These share their clusters, so that Kafka's JVM warms up once. Tails come last: they restart a node.
 streams=(throughput everyday java spread tails)
-others=(distance amqp-distance amqp sqs queues amqp-memory)
+others=(distance amqp-distance amqp sqs queues amqp-memory mirror registry)
 
 die() {
   echo "benchmarks.sh: $*" >&2
@@ -28,6 +28,7 @@ prepare() {
   for module in test/clients/java/programs test/bench/elasticmq; do # Kafka and ElasticMQ
     mvn -q -B -f $module/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=target/libs
   done
+  test/schemas/install.sh
   go build -o /dev/null ./test/bench
   local said
   said=$(scripts/amqp-bench.sh -h 2>&1) || die "$said" # installs PerfTest and RabbitMQ, and builds balsa
@@ -60,6 +61,11 @@ measure() {
       -latency 14s ${trial:+-passes 1 -duration 1s -latency 2s}
     ;;
   amqp-memory) amqp -measure backlog,connections,idle,idle-quorum -messages 200000 -connections 3000 -duration 6s ;;
+  mirror) go run ./test/bench -run mirror ;;
+  registry) # the test's log goes to the progress, and its tables to the result
+    go test -count 1 -timeout 1h -tags schemas,speed -v -run TestSpeed ./test/schemas \
+      ${trial:+-passes 1 -load 2s -warm-up 6s -versions 3000} | tee /dev/stderr | grep -E '^(\||$)'
+    ;;
   esac
 }
 

@@ -20,6 +20,7 @@ func TestComposeInPlaceOfKafka(t *testing.T) {
 	p.fromHost("kafka", "localhost:9092")
 	p.fromContainer("kafka", "kafka:19092")
 	p.checkRecords("kafka", 6)
+	checkPage(t, "http://localhost:8081/schemas/types", "PROTOBUF")
 	p.stop()
 }
 

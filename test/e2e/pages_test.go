@@ -55,6 +55,12 @@ func TestRabbitMQPages(t *testing.T) {
 	tell(t, append(steps, stepsOf(t, readPage(t, "docs/amqp.md")+moving)...), nil)
 }
 
+func TestRegistryPage(t *testing.T) {
+	t.Parallel()
+	steps := []step{{"scripts/cluster.sh up --nodes 1 --registry", "..."}, {"export BALSA_BROKERS=localhost:9092", ""}}
+	tell(t, append(steps, stepsOf(t, readPage(t, "docs/registry.md"))...), nil)
+}
+
 // A balsa plays Kafka's part, and the copy ends by itself in place of running beside the other commands.
 func TestMovingFromKafkaPage(t *testing.T) {
 	t.Parallel()
@@ -188,13 +194,14 @@ func tell(t *testing.T, steps []step, masks []mask) {
 	t.Helper()
 	root, err := harness.Root()
 	must(t, err)
-	ports, err := harness.FreePorts(404) // node N has the base port plus N, and plus 100, 200, 300 and 400 more
+	ports, err := harness.FreePorts(604) // node N has the base port plus N, and plus 100 to 600 more
 	must(t, err)
 	base, home := ports[0]-1, t.TempDir()
 	must(t, os.Symlink(balsa, filepath.Join(home, "balsa")))
 	cluster := " --dir " + filepath.Join(home, "cluster")
 	addresses := []string{"localhost:9092", fmt.Sprint("127.0.0.1:", base+1), "localhost:9324", fmt.Sprint("127.0.0.1:", base+201)}
 	addresses = append(addresses, "localhost:5672", fmt.Sprint("127.0.0.1:", base+401))
+	addresses = append(addresses, "localhost:8081", fmt.Sprint("127.0.0.1:", base+601))
 	for i := 1; i <= 4; i++ {
 		addresses = append(addresses, fmt.Sprint("127.0.0.1:", 19090+i), fmt.Sprint("127.0.0.1:", base+i))
 	}

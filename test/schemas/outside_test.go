@@ -9,9 +9,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,8 +28,8 @@ type outside struct {
 	apicurio *harness.Process
 }
 
-func startOutside(t *testing.T) *outside {
-	s := &outside{suite: newSuite(t)}
+func startOutside(base *suite, javaOptions ...string) *outside {
+	s, t := &outside{suite: base}, base.T
 	ports, err := harness.FreePorts(5)
 	s.Must(err)
 	registry := fmt.Sprintf("http://127.0.0.1:%d/apis/ccompat/v7", ports[0])
@@ -40,12 +40,13 @@ func startOutside(t *testing.T) *outside {
 		return append(n.Argv, "--schema-registry", registry, "--admin-listen", fmt.Sprint("127.0.0.1:", ports[n.ID]))
 	}})
 	s.apicurio = &harness.Process{Name: "apicurio", Log: filepath.Join(s.Dir, "apicurio.log"), Argv: []string{
-		testenv.Tool(t, "java"), "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		testenv.Tool(t, "java"),
 		"-Dapicurio.storage.kind=kafkasql", "-Dapicurio.kafkasql.bootstrap.servers=" + strings.Join(s.Brokers, ","),
 		"-Dquarkus.http.host=127.0.0.1", fmt.Sprint("-Dquarkus.http.port=", ports[0]),
 		"-Dquarkus.management.host=127.0.0.1", fmt.Sprint("-Dquarkus.management.port=", ports[4]),
 		"-jar", installed + "/apicurio/quarkus-run.jar",
 	}}
+	s.apicurio.Argv = slices.Insert(s.apicurio.Argv, 1, javaOptions...)
 	s.Spawn(s.apicurio)
 	s.Eventually("the registry is ready", timeout, func(ctx context.Context) error {
 		if !s.apicurio.Running() {
@@ -123,7 +124,7 @@ func (s *outside) imports(written []job) {
 
 // TestApicurio lets the commands and the console use another registry.
 func TestApicurio(t *testing.T) {
-	s := startOutside(t)
+	s := startOutside(newSuite(t), "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 	registry := s.registries[0]
 	// Apicurio has no GUIDs, and cannot return the serialized form that Python's Protobuf reader asks for.
 	writer := python

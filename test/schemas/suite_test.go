@@ -35,12 +35,21 @@ type suite struct {
 
 func newSuite(t *testing.T) *suite {
 	t.Parallel()
+	return newSerialSuite(t)
+}
+
+func newSerialSuite(t *testing.T) *suite {
 	return &suite{Fixture: fixture.New(t, fixture.Options{Name: "schemas"}), binary: os.Getenv("BALSA_BINARY")}
 }
 
 // start starts nodes that serve the built-in registry.
 func start(t *testing.T, nodes int) *suite {
 	s := newSuite(t)
+	s.serve(nodes)
+	return s
+}
+
+func (s *suite) serve(nodes int) {
 	ports, err := harness.FreePorts(nodes)
 	s.Must(err)
 	for _, port := range ports {
@@ -49,7 +58,6 @@ func start(t *testing.T, nodes int) *suite {
 	s.Use("", harness.Options{Binary: s.binary, Nodes: nodes, Command: func(n *harness.Node) []string {
 		return append(n.Argv, "--registry-listen", fmt.Sprint("127.0.0.1:", ports[n.ID-1]))
 	}})
-	return s
 }
 
 // output runs a program, and returns its standard output.

@@ -101,8 +101,8 @@ func (k *keywords) property(name string) {
 		case faults == nil, !known && open && k.lenient:
 		case !known && open:
 			k.faults.add(location(read),
-				"the writer does not describe the property %q, so its records may have any value "+
-					"there; set additionalProperties to false from the first version on, or use the policy LENIENT", name)
+				"the writer does not describe the property %q, so its records may have any value there; "+
+					"set additionalProperties to false from the first version on, or use the policy LENIENT", name)
 		case !described && ownTypes(read) == 0:
 			k.fail("the reader does not allow the writer's property %q", name)
 		default:
