@@ -29,6 +29,7 @@ func (s *Server) openStatus() error {
 		Owners: s.guard.owners, Bounds: s.bounds, Certificates: certificates,
 		MaxConnections: s.maxConnections, Kafka: s.frontEnds.kafka, Requests: s.frontEnds.requests,
 		SQS: s.frontEnds.sqs, SQSHandler: s.frontEnds.sqsHandler, AMQP: s.frontEnds.amqp,
+		Registry: s.frontEnds.registryPort, RegistryCalls: s.frontEnds.registry.Calls,
 	})
 	return nil
 }

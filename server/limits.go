@@ -54,7 +54,7 @@ func (s *Server) connectionLimits() network.ConnectionLimits {
 		}
 		return otherwise
 	}
-	descriptors := s.frontEnds.descriptors.Clients
+	descriptors := s.frontEnds.descriptors.Clients - s.registryConnections()
 	if s.config.SQSListen != "" {
 		descriptors /= 2
 	}

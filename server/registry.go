@@ -27,6 +27,7 @@ func (s *Server) openRegistry() error {
 		return fmt.Errorf("registry-listen: %w", err)
 	}
 	port := registry.Port{Identify: gate.Identify, Lasts: gate.Lasts, Anonymous: gate.Anonymous}
+	port.Connections = s.registryConnections()
 	if port.TLS, err = s.httpTLS(); err != nil {
 		return fmt.Errorf("registry-listen: %w", err)
 	}
@@ -38,6 +39,15 @@ func (s *Server) openRegistry() error {
 	}
 	s.frontEnds.registryPort = s.frontEnds.registry.Server(port)
 	return nil
+}
+
+// registryConnections returns the limit of the port. Its descriptors are taken from those of other clients.
+func (s *Server) registryConnections() int {
+	const most = 4096
+	if s.config.RegistryListen == "" {
+		return 0
+	}
+	return min(most, s.frontEnds.descriptors.Clients/8)
 }
 
 // RegistryAddr returns the address of the schema registry; empty without config.RegistryListen.

@@ -242,6 +242,7 @@ func TestConsoleShowsSchemas(t *testing.T) {
 	shows(subject, "<del>-   &#34;doc&#34;: &#34;second&#34;</del><ins>+   &#34;doc&#34;: &#34;third&#34;</ins>")
 	shows(subject+"&version=3&against=1", "<del>-   &#34;doc&#34;: &#34;&lt;b&gt;&#34;</del>")
 	shows(subject+"&version=9", "Version 9 not found")
+	shows("/metrics", `balsa_registry_calls_total{result="refused"} 1`)
 
 	askRegistry(t, s, "", "POST /subjects/t-value/versions", `{"schema":"\"boolean\""}`)
 	d := &testFrontEnds{T: t, server: s}

@@ -129,7 +129,7 @@ func TestImportRegistry(t *testing.T) {
 	source, target := newRegistry(t), newRegistry(t)
 	source.fill()
 
-	// Each attempt gets one request further. None may store a part of what it has read.
+	// Each attempt gets one request further. None may store a part of the source.
 	var left atomic.Int64
 	to, _ := url.Parse(source.url)
 	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -42,6 +42,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 	s.kafka(c.node.Kafka())
 	s.sqs(c.node.SQS())
+	if c.node.Registry != nil {
+		s.registry(c.node.Registry())
+	}
 	if c.node.AMQP != nil {
 		s.amqp(c.node.AMQP())
 	}
@@ -99,6 +102,14 @@ func (s sheet) sqs(actions []Action) {
 	for _, a := range actions {
 		times(a.Times, 2, a.Name)
 		errors(float64(a.Failed), a.Name)
+	}
+}
+
+func (s sheet) registry(results map[string]int64) {
+	calls := s.counter("registry_calls_total",
+		"Calls of the schema registry: ok, refused (also: not found), or unavailable.", "result")
+	for result, n := range results {
+		calls(float64(n), result)
 	}
 }
 

@@ -61,7 +61,8 @@ func busy() Node {
 		Schedules: func() Schedules {
 			return Schedules{Sent: 5, Skipped: 2, Failures: 3, Next: []NextTick{{Queue: "jobs", Schedule: "nightly", Time: time.Unix(60, 0)}}}
 		},
-		Traces: func() trace.Counts { return trace.Counts{Sent: 8, Dropped: 6, Batches: 1} },
+		Traces:   func() trace.Counts { return trace.Counts{Sent: 8, Dropped: 6, Batches: 1} },
+		Registry: func() map[string]int64 { return map[string]int64{"ok": 5} },
 		Archive: func() Archive {
 			return Archive{
 				Requests: store.Counts{Puts: 3, BytesUp: 11, BytesDown: 12}, Problems: []health.Problem{{Activity: health.Upload}},

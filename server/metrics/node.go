@@ -21,6 +21,8 @@ type Node struct {
 
 	Kafka func() []handler.Traffic
 	SQS   func() []Action
+	// Registry counts the calls of the schema registry by their result. Nil: the node has no port for it.
+	Registry func() map[string]int64
 
 	SegmentSyncs, JournalSyncs, Commits *histogram.Histogram
 

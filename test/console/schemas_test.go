@@ -53,3 +53,30 @@ func TestSchemas(t *testing.T) {
 		w.shows(`"paid": false`)
 	}
 }
+
+func TestSubjects(t *testing.T) {
+	c := &cluster{T: t, binary: program(), kafka: freeAddress(t), console: freeAddress(t)}
+	server := exec.CommandContext(t.Context(), c.binary, "server", "--data-dir", t.TempDir(), "--listen", c.kafka,
+		"--admin-listen", c.console, "--registry-listen", freeAddress(t))
+	server.Env = environment()
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Wait() })
+	awaitReady(t, http.DefaultClient, "http://"+c.console)
+	for _, field := range []string{`"total","type":"int"`, `"total","type":"long"`, `"paid","type":"int","default":0`} {
+		text := `{"type":"record","name":"shop.Order","fields":[{"name":"city","type":"string"},{"name":` + field + `}]}`
+		c.run(text, "schema", "register", "orders-value", "-")
+	}
+	for _, width := range []int64{1280, 390} {
+		w := open(t, c, width)
+		w.visit("/schemas", "orders-value")
+		w.picture("subjects")
+		w.press("orders-value")
+		w.shows("BACKWARD", `"long"`, `"paid"`)
+		w.picture("subject")
+		w.do(chromedp.SetValue(chromedp.CSS("select[name=against]"), "3"))
+		w.press("Compare")
+		w.shows("There are none.")
+	}
+}

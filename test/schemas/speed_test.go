@@ -104,10 +104,11 @@ func (m *measured) lookUp(ctx context.Context) error {
 		return err
 	}
 	defer resp.Body.Close()
-	if n, err := io.Copy(io.Discard, resp.Body); err != nil || resp.StatusCode != http.StatusOK || n < 1000 {
-		return fmt.Errorf("%s: status %d with %d bytes: %w", address, resp.StatusCode, n, err)
+	n, err := io.Copy(io.Discard, resp.Body)
+	if resp.StatusCode != http.StatusOK || n < 1000 {
+		return fmt.Errorf("%s: status %d with %d bytes", address, resp.StatusCode, n)
 	}
-	return nil
+	return err
 }
 
 // latency returns the median time of a call, in ms.

@@ -166,7 +166,7 @@ func listAll[T string | int32](ctx context.Context, a *API, path string, deleted
 	}
 }
 
-// Subjects returns the names of the subjects. With deleted, it includes those that are deleted softly.
+// Subjects returns the names of the subjects. With deleted, it includes the softly deleted ones.
 func (a *API) Subjects(ctx context.Context, deleted bool) ([]string, error) {
 	return listAll[string](ctx, a, "/subjects", deleted)
 }
@@ -191,7 +191,7 @@ func withType(s registering.Schema) registering.Schema {
 	return s
 }
 
-// Latest returns the latest version of each subject, without its text. It leaves out those that are gone.
+// Latest returns the latest version of each subject, without its text. It leaves out missing subjects.
 func (a *API) Latest(ctx context.Context, subjects []string, deleted bool) ([]registering.Schema, error) {
 	all := make([]registering.Schema, len(subjects))
 	calls, ctx := errgroup.WithContext(ctx)

@@ -25,8 +25,9 @@ import (
 
 // Port describes the registry's HTTP server.
 type Port struct {
-	Sockets []net.Listener // at least one
-	TLS     *tls.Config    // nil: connections are not encrypted
+	Sockets     []net.Listener // at least one
+	TLS         *tls.Config    // nil: connections are not encrypted
+	Connections int            // at once; one address may have half of them
 	// Identify and Lasts are those of admin.Gate. Lasts is nil if no client needs a login.
 	Identify func(*http.Request) (_ access.Caller, status int, _ error)
 	Lasts    func(user string) context.Context
@@ -35,11 +36,9 @@ type Port struct {
 }
 
 const (
-	maxConnections      = 4096
-	maxConnectionsPerIP = 2048
-	unfinishedBytes     = 64 << 20
-	maxHeaderBytes      = 64 << 10
-	maxLogins           = 4096 // that are remembered
+	unfinishedBytes = 64 << 20
+	maxHeaderBytes  = 64 << 10
+	maxLogins       = 4096 // that are remembered
 
 	headerTime = 10 * time.Second
 	bodyTime   = 30 * time.Second
@@ -74,7 +73,7 @@ func (r *Registry) Server(p Port) *httpserver.Server {
 			IdleTimeout: idleTime, ErrorLog: slog.NewLogLogger(r.config.Logger.Handler(), slog.LevelDebug),
 		},
 		TLS: p.TLS != nil, Sockets: p.Sockets, UnfinishedBytes: unfinishedBytes,
-		Connections: func() (all, perIP int) { return maxConnections, maxConnectionsPerIP },
+		Connections: func() (all, perIP int) { return p.Connections, p.Connections / 2 },
 	})
 }
 

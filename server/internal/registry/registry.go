@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,6 +49,8 @@ type Registry struct {
 	log    *replica
 	routes []route
 
+	answers [6]atomic.Int64 // by the first digit of their status
+
 	use  sync.Once
 	used chan struct{} // closed at the first call
 
@@ -80,6 +83,13 @@ func (r *Registry) Run(ctx context.Context) {
 		}
 	}
 	r.log.follow(ctx)
+}
+
+// Calls counts the calls so far by their result. Failed logins are not among them.
+func (r *Registry) Calls() map[string]int64 {
+	return map[string]int64{
+		"ok": r.answers[2].Load(), "refused": r.answers[4].Load(), "unavailable": r.answers[5].Load(),
+	}
 }
 
 // Answerer implements handler.Broker.Registry.

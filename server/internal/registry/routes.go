@@ -99,7 +99,8 @@ func (r *route) matches(path []string) bool {
 const callTimeout = 30 * time.Second
 
 // answer runs a call.
-func (r *Registry) answer(ctx context.Context, c *call, target *url.URL) registering.Answer {
+func (r *Registry) answer(ctx context.Context, c *call, target *url.URL) (a registering.Answer) {
+	defer func() { r.answers[a.Status/100].Add(1) }()
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	c.Registry, c.query, c.rights = r, target.Query(), r.config.Rights(c.caller)

@@ -37,6 +37,9 @@ func (n *Node) Metrics() http.Handler {
 	if n.config.Settings.AMQPListen != "" {
 		m.AMQP = n.amqpCounts
 	}
+	if n.config.Registry != nil {
+		m.Registry = n.config.RegistryCalls
+	}
 	if n.config.Tracer != nil {
 		m.Traces = n.config.Tracer.Counts
 	}
@@ -59,6 +62,9 @@ func (n *Node) connections() map[string]int {
 	open := map[string]int{"kafka": n.config.Kafka.Connections()}
 	if n.config.SQS != nil {
 		open["sqs"] = n.config.SQS.Connections()
+	}
+	if n.config.Registry != nil {
+		open["registry"] = n.config.Registry.Connections()
 	}
 	if n.config.Settings.AMQPListen != "" { // one listener has the connections of both protocols
 		open["amqp"] = len(n.config.AMQP.Connections())

@@ -77,6 +77,8 @@ type Config struct {
 	Requests        *handler.Dispatcher
 	SQS             *httpserver.Server // may be nil
 	SQSHandler      *sqs.Handler       // likewise
+	Registry        *httpserver.Server // likewise
+	RegistryCalls   func() map[string]int64
 	AMQP            *amqpserver.Server
 }
 
