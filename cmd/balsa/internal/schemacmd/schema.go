@@ -65,7 +65,7 @@ func withBuiltin(ctx context.Context, c *connect.Connection, run func(*schemas.A
 
 // explain adds a hint to a registry's refusal.
 func explain(err error) error {
-	hint := ""
+	var hint string
 	switch _, explained := errors.AsType[*cli.Error](err); {
 	case explained:
 		return err
