@@ -65,7 +65,8 @@ func TestSubjects(t *testing.T) {
 	t.Cleanup(func() { server.Wait() })
 	awaitReady(t, http.DefaultClient, "http://"+c.console)
 	for _, field := range []string{`"total","type":"int"`, `"total","type":"long"`, `"paid","type":"int","default":0`} {
-		text := `{"type":"record","name":"shop.Order","fields":[{"name":"city","type":"string"},{"name":` + field + `}]}`
+		text := `{"type":"record","name":"shop.Order","fields":[` +
+			`{"name":"city","type":"string"},{"name":` + field + `}]}`
 		c.run(text, "schema", "register", "orders-value", "-")
 	}
 	for _, width := range []int64{1280, 390} {

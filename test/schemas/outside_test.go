@@ -114,12 +114,16 @@ func (s *outside) editCopy(j job, value string) {
 
 // imports copies Apicurio to balsa's own registry, with which Python must then read the same records.
 func (s *outside) imports(written []job) {
-	s.run("", s.binary, "schema", "delete", "cities-value")
 	own := broker.Start(s.T, broker.Registry())
-	for range 2 {
-		s.run("", s.binary, "import", "registry", s.registries[0], "--brokers", own.Addresses()[0])
-	}
+	argv := []string{s.binary, "import", "registry", s.registries[0], "--brokers", own.Addresses()[0]}
+	s.run("", argv...)
 	s.read(s.T, python, own.Registry(), written)
+
+	s.run("", s.binary, "schema", "delete", "cities-value")
+	said, err := s.output("", argv...)
+	if err == nil || !strings.Contains(said, "version 1 of cities-value: The source lists it, but does not return it") {
+		s.Errorf("with a version that Apicurio hides: %s, %v", said, err)
+	}
 }
 
 // TestApicurio lets the commands and the console use another registry.

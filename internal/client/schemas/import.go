@@ -26,6 +26,7 @@ type Copy struct {
 type copiedSubject struct {
 	name     string
 	versions []registering.Schema
+	withheld []int32                    // versions that the registry lists, but does not return
 	config   map[string]json.RawMessage // nil: it has none of its own
 }
 
@@ -84,6 +85,10 @@ func (a *API) readSubject(ctx context.Context, b *copiedSubject, count func(*reg
 	}
 	for _, number := range all {
 		s, err := a.Version(ctx, b.name, number, true)
+		if IsRefusal(err, http.StatusNotFound) { // Apicurio hides a softly deleted version
+			b.withheld = append(b.withheld, number)
+			continue
+		}
 		if err = cmp.Or(err, count(&s)); err != nil {
 			return fmt.Errorf("version %d: %w", number, err)
 		}
@@ -129,6 +134,11 @@ func (a *API) Import(ctx context.Context, c *Copy, done *atomic.Int64) (*Importe
 		for i, s := range b.versions {
 			run.waiting[registering.Reference{Subject: s.Subject, Version: s.Version}] = &b.versions[i]
 			highest = max(highest, int64(s.ID))
+		}
+		for _, number := range b.withheld {
+			const reason = "The source lists it, but does not return it. If it is deleted there, enable it again."
+			run.Failed = append(run.Failed, Problem{b.name, number, reason})
+			run.failed[registering.Reference{Subject: b.name, Version: number}] = true
 		}
 	}
 	// First, so that a client here gets none of these ids if the import is interrupted.

@@ -30,7 +30,10 @@ type avroField struct {
 	of         *avroType
 }
 
-const avroUnion = "union"
+const (
+	avroUnion = "union"
+	pairCost  = 20 // steps for an entry of avroComparison.known
+)
 
 // avroTypes are the named types of a schema, by their full names.
 type avroTypes map[string]*avroType
@@ -124,6 +127,7 @@ func (c *avroComparison) reads(r, w *avroType) (faults report) {
 	case r.name != "":
 		pair := [2]*avroType{r, w}
 		if _, ok := c.known[pair]; !ok {
+			c.spend(pairCost)
 			c.known[pair] = nil
 			c.known[pair] = c.named(r, w)
 		}
@@ -148,6 +152,12 @@ func (c *avroComparison) matches(r, w *avroType) bool {
 }
 
 func (c *avroComparison) union(r, w *avroType) (faults report) {
+	// Many branches may have the writer's short name, so the one with its full name goes first.
+	if i := slices.IndexFunc(r.children, func(b *avroType) bool { return w.name != "" && b.name == w.name }); i >= 0 {
+		if c.spend(i / 16); c.reads(r.children[i], w) == nil {
+			return nil
+		}
+	}
 	for _, branch := range r.children {
 		if c.matches(branch, w) {
 			if faults = c.reads(branch, w); faults == nil {

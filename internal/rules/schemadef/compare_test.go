@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -111,10 +112,7 @@ func TestJSONChanges(t *testing.T) {
 		a, ab  = `"properties":{"a":{"type":"string"}}`, `"properties":{"a":{"type":"string"},"b":{"type":"integer"}}`
 		draft  = `"$schema":"https://json-schema.org/draft/2020-12/schema",`
 	)
-	var numbers string
-	for n := 1; n < 3000; n++ {
-		numbers += fmt.Sprint(n, ",")
-	}
+	numbers := repeated(3000, "1#") + ","
 	object := func(members string) string { return "{" + members + "}" }
 	checkChanges(t, JSON, Strict, object, []change{
 		{`"type":"integer"`, `"type":["number","null"]`, "", "type null, number"},
@@ -178,6 +176,34 @@ func TestCostlyComparison(t *testing.T) {
 	if got := reader.Faults(parse(t, JSON, union(5000)), Strict); got == nil {
 		t.Error("no fault")
 	}
+}
+
+// repeated joins n copies of a text, in each of which # is its number.
+func repeated(n int, text string) string {
+	all := make([]string, n)
+	for i := range all {
+		all[i] = strings.ReplaceAll(text, "#", strconv.Itoa(i))
+	}
+	return strings.Join(all, ",")
+}
+
+// The limits must be above the schemas that people have.
+func TestLargeOrdinarySchemas(t *testing.T) {
+	enum := `"enum":[` + repeated(250, `"v#"`) + `]`
+	same := func(members string) change { return change{old: members, new: members + `,"title":"t"`} }
+	checkChanges(t, JSON, Strict, func(members string) string { return "{" + members + "}" }, []change{
+		{enum, `"type":"string","maxLength":10`, "", "only listed values"},
+		same(enum + `,"allOf":[{"enum":[` + repeated(150, `"v#"`) + `]}]`),
+		same(`"definitions":{"e":{` + enum + `}},"properties":{` +
+			repeated(500, `"p#":{"$ref":"\u0023/definitions/e"}`) + `}`),
+		same(`"properties":{` + repeated(10, `"p#":{"pattern":"^[\\p{L}\\p{N}\\p{P}]{#,255}$"}`) + `}`),
+		same(`"$schema":"https://json-schema.org/draft/2020-12/schema","unevaluatedProperties":false,"allOf":[` +
+			repeated(100,
+				`{"if":{"properties":{"k":{"const":#}}},"then":{"properties":{"p#":{"type":"string"}}}}`) + `]`),
+	})
+	union := repeated(1500, `{"type":"record","name":"n#.R","fields":[{"name":"f#","type":"int"}]}`)
+	checkChanges(t, Avro, Strict, func(branches string) string { return "[" + branches + "]" },
+		[]change{{union, `"null",` + union, "", "null"}})
 }
 
 // jsonGenerator makes small schemas and values from so few names and numbers that they often meet.

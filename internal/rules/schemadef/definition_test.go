@@ -94,11 +94,19 @@ func TestProtobufInBothForms(t *testing.T) {
 		t.Error("a look-up of the printed text would fail")
 	}
 	rest := serialized.Text // records name messages by their positions
-	for _, want := range []string{"message Z", "PII", "message Y", "message MEntry", "message B", "message A"} {
+	for _, want := range []string{"message Z", "message Y", "map<string", "PII", "message B", "message A"} {
 		var ok bool
 		if _, rest, ok = strings.Cut(rest, want); !ok {
 			t.Fatalf("%s is missing or out of order:\n%s", want, serialized.Text)
 		}
+	}
+}
+
+func TestGroupKeepsItsPosition(t *testing.T) {
+	text := parse(t, Protobuf, `message M { message N {} optional group G = 1 {} message O {} }`)
+	printed := parse(t, Protobuf, base64.StdEncoding.EncodeToString(text.Serialized)).Text
+	if parse(t, Protobuf, printed).Fingerprint != text.Fingerprint {
+		t.Errorf("the printed text is another schema:\n%s", printed)
 	}
 }
 

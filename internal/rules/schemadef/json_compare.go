@@ -31,6 +31,7 @@ func (s jsonSchema) compare(writer reader, policy Policy, to *report) {
 	w := writer.(jsonSchema)
 	s.left, s.matching, w.left, w.matching = MaxValueBytes, 0, MaxValueBytes, 0
 	c := &jsonComparison{lenient: policy == Lenient, known: map[jsonPair]report{}}
+	c.families = map[*jsonschema.Schema]family{}
 	*to = c.includes(s.schema, w.schema, anyType)
 }
 
@@ -89,8 +90,9 @@ type jsonComparison struct {
 
 	lenient bool
 	// known has the answers. A question that is still open counts as proved, which ends a recursion.
-	known  map[jsonPair]report
-	proved []jsonPair // in order; each may rely on an earlier, open question
+	known    map[jsonPair]report
+	proved   []jsonPair                    // in order; each may rely on an earlier, open question
+	families map[*jsonschema.Schema]family // results of inPlace
 
 	anything, nothing *jsonschema.Schema // for absent and boolean keywords
 }
@@ -138,9 +140,6 @@ func (c *jsonComparison) decide(r, w *jsonschema.Schema, types jsonTypes) (fault
 	if types == 0 {
 		return nil
 	}
-	if values, ok := listedValues(writers); ok && len(values) <= maxValidated {
-		return c.acceptsAll(r, w, values, types)
-	}
 	for _, part := range c.conjuncts(r) {
 		faults.merge(c.ownKeywords(part, writers, types))
 		for _, branches := range unions(part) {
@@ -149,6 +148,9 @@ func (c *jsonComparison) decide(r, w *jsonschema.Schema, types jsonTypes) (fault
 	}
 	if faults == nil {
 		return nil
+	}
+	if values, ok := listedValues(writers); ok {
+		return c.acceptsAll(r, w, values, types)
 	}
 	// The writer's branches may each have the constraints that it lacks as a whole.
 	for _, part := range writers {
@@ -205,21 +207,42 @@ func listedValues(parts []*jsonschema.Schema) (values []any, ok bool) {
 	return nil, false
 }
 
-// maxValidated bounds the lists for acceptsAll, whose time grows with their square. Longer ones are compared
-// as sets.
-const maxValidated = 100
-
-// acceptsAll validates each value of a writer that lists its values.
+// acceptsAll validates the values of a writer that lists them, up to the first fault. Each validation
+// searches the lists, so the values that the reader's list lacks go first.
 func (c *jsonComparison) acceptsAll(r, w *jsonschema.Schema, values []any, types jsonTypes) (faults report) {
 	read, _ := listedValues(c.conjuncts(r))
-	cost := 10 + len(values) + len(read)
-	for _, value := range values {
-		c.spend(cost)
-		if typeOf(value)&types != 0 && r.Validate(value) != nil && w.Validate(value) == nil {
+	listed, unlisted := c.partition(values, read)
+	accepts := func(s *jsonschema.Schema, value any, listed int) bool {
+		if _, isText := value.(string); isText { // numbers are compared as fractions, which takes far longer
+			listed /= 16
+		}
+		c.spend(10 + 4*listed)
+		return s.Validate(value) == nil
+	}
+	for _, value := range slices.Concat(unlisted, listed) {
+		if typeOf(value)&types != 0 && !accepts(r, value, len(read)) && accepts(w, value, len(values)) {
 			faults.add(location(r, w), "the reader refuses the writer's value %s", jsonText(value))
+			break
 		}
 	}
 	return faults
+}
+
+// partition divides values by whether a list has them in the same spelling.
+func (c *jsonComparison) partition(values, list []any) (listed, unlisted []any) {
+	c.spend(len(values) + len(list))
+	known := make(map[string]bool, len(list))
+	for _, value := range list {
+		known[jsonText(value)] = true
+	}
+	for _, value := range values {
+		if known[jsonText(value)] {
+			listed = append(listed, value)
+		} else {
+			unlisted = append(unlisted, value)
+		}
+	}
+	return listed, unlisted
 }
 
 func jsonText(value any) string {

@@ -18,6 +18,7 @@ type keywords struct {
 	r       *jsonschema.Schema
 	writers []*jsonschema.Schema
 	faults  report
+	counts  map[*jsonschema.Schema]bool // results of countsUnevaluated
 }
 
 // ownKeywords compares all keywords of a reader but $ref, allOf, anyOf and oneOf.
@@ -85,15 +86,8 @@ func (k *keywords) same(a, b *jsonschema.Schema) bool {
 func (k *keywords) values(types jsonTypes) {
 	listed, _ := listedValues([]*jsonschema.Schema{k.r})
 	if written, ok := listedValues(k.writers); ok {
-		k.spend(len(listed) + len(written))
-		known := map[string]bool{}
-		for _, value := range listed {
-			known[jsonText(value)] = true
-		}
-		for _, value := range written {
-			if typeOf(value)&types != 0 && !known[jsonText(value)] {
-				k.fail("the reader refuses the writer's value %s", jsonText(value))
-			}
+		if _, unlisted := k.partition(written, listed); unlisted != nil {
+			k.fail("the reader refuses the writer's value %s", jsonText(unlisted[0]))
 		}
 		return
 	}

@@ -51,7 +51,7 @@ func (c *Validator) chargePattern(text string) error {
 }
 
 func instructions(re *syntax.Regexp) int {
-	n := 1 + len(re.Rune)/16
+	n := 1 + len(re.Rune)/64
 	if re.Op == syntax.OpLiteral {
 		n = len(re.Rune)
 	}

@@ -20,9 +20,18 @@ func conditional(s *jsonschema.Schema) []*jsonschema.Schema {
 	return slices.DeleteFunc(all, func(sub *jsonschema.Schema) bool { return sub == nil })
 }
 
+type family struct {
+	all   []*jsonschema.Schema
+	plain bool
+}
+
 // inPlace returns a schema and all its subschemas for the same value. plain says that they hold for all
 // values, and only name properties.
 func (k *keywords) inPlace(s *jsonschema.Schema) (all []*jsonschema.Schema, plain bool) {
+	if known, ok := k.families[s]; ok {
+		return slices.Clip(known.all), known.plain
+	}
+	defer func() { k.families[s] = family{slices.Clip(all), plain} }()
 	all, plain = k.conjuncts(s), true
 	for i := 0; i < len(all); i++ {
 		part := all[i]
@@ -52,6 +61,17 @@ func (k *keywords) countsUnevaluated(s *jsonschema.Schema) bool {
 	if s == k.r || !hasUnevaluated(s) {
 		return true
 	}
+	if _, known := k.counts[s]; !known {
+		if k.counts == nil {
+			k.counts = map[*jsonschema.Schema]bool{}
+		}
+		k.counts[s] = k.allowsNoMore(s)
+	}
+	return k.counts[s]
+}
+
+// allowsNoMore says whether the subschemas of a writer describe no members that those of the reader lack.
+func (k *keywords) allowsNoMore(s *jsonschema.Schema) bool {
 	written, plain := k.inPlace(s)
 	if plain {
 		return true

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/bufbuild/protocompile/walk"
-	"github.com/jhump/protoreflect/v2/protoprint"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -34,60 +31,13 @@ func parseProtobufDefinition(ctx context.Context, files []Source) (*Definition, 
 		return d, err
 	}
 	d.Serialized, _ = serializedFile(files[own].Text)
-	for _, spellOut := range []bool{false, true} {
-		if d.Text, err = printProtobuf(file, spellOut); err != nil {
-			return nil, fmt.Errorf("print the descriptor: %w", err)
-		}
-		_, printed, err := identifyProtobuf(ctx, append(files[:own:own], Source{Text: d.Text}))
-		if err != nil {
-			return nil, fmt.Errorf("the descriptor has no valid text: %w", err)
-		}
-		if printed == fingerprint {
-			break
-		}
+	if d.Text, err = printProtobuf(file); err != nil {
+		return nil, fmt.Errorf("print the descriptor: %w", err)
+	}
+	if _, _, err := identifyProtobuf(ctx, append(files[:own:own], Source{Text: d.Text})); err != nil {
+		return nil, fmt.Errorf("the descriptor has no valid text: %w", err)
 	}
 	return d, nil
-}
-
-// printProtobuf returns the text of a descriptor. The printer moves the entry of a map before all nested
-// messages, which changes their positions. With spellOut, entries are messages, as in Confluent's registry.
-func printProtobuf(file *ProtobufFile, spellOut bool) (_ string, err error) {
-	root := file.Root
-	if spellOut {
-		option := []*descriptorpb.UninterpretedOption{{
-			Name: []*descriptorpb.UninterpretedOption_NamePart{{NamePart: new("map_entry"), IsExtension: new(false)}},
-
-			IdentifierValue: new("true"),
-		}}
-		copied := protodesc.ToFileDescriptorProto(root)
-		_ = walk.DescriptorProtos(copied, func(_ protoreflect.FullName, element proto.Message) error {
-			if message, ok := element.(*descriptorpb.DescriptorProto); ok && message.GetOptions().GetMapEntry() {
-				message.Options = &descriptorpb.MessageOptions{UninterpretedOption: option}
-			}
-			return nil
-		})
-		if root, err = protodesc.NewFile(copied, file.All); err != nil {
-			return "", err
-		}
-	}
-	return (&protoprint.Printer{}).PrintProtoToString(root)
-}
-
-var (
-	stringOrComment = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|//[^\n]*|/\*(?s:.*?)\*/`)
-	emptyLines      = regexp.MustCompile(`[ \t\r]*\n(?:[ \t\r]*(\n))*`)
-)
-
-// withoutComments removes the comments of a text. They are no part of a schema's identity, so they would reach
-// another team that has an equal schema.
-func withoutComments(text string) string {
-	text = stringOrComment.ReplaceAllStringFunc(text, func(token string) string {
-		if token[0] == '/' {
-			return " "
-		}
-		return token
-	})
-	return strings.TrimLeft(emptyLines.ReplaceAllString(text, "\n$1"), " \n")
 }
 
 // identifyProtobuf compiles a schema, with all its options if the compiler knows them.
