@@ -143,6 +143,10 @@ func TestApicurio(t *testing.T) {
 	s.Must(s.write(writer, registry, ours))
 	s.read(t, python, registry, ours)
 
+	s.run(`syntax = "proto3"; message City { string name = 1; }`, s.binary, "schema", "register", "cities-value", "-")
+	s.run(`{"name": "Lyon"}`, s.binary, "produce", "cities")
+	s.imports(theirs)
+
 	for _, j := range theirs {
 		s.shows("/topics/"+j.Topic+"?where="+url.QueryEscape("to.city = Köln"), string(j.Value))
 		s.editCopy(j, order(3))
@@ -150,9 +154,6 @@ func TestApicurio(t *testing.T) {
 			t.Errorf("the console wrote %q to %s, want %s", got, j.Topic, order(3))
 		}
 	}
-	s.run(`syntax = "proto3"; message City { string name = 1; }`, s.binary, "schema", "register", "cities-value", "-")
-	s.run(`{"name": "Lyon"}`, s.binary, "produce", "cities")
-	s.imports(theirs)
 	s.run("text", s.binary, "produce", "no-subject")
 
 	s.Must(s.apicurio.Kill())
