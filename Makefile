@@ -139,7 +139,8 @@ lint: golangci ## check the Go code, the shell scripts and the examples (needs n
 	test/examples/lint.sh
 
 modules: ## check the modules with dependencies of their own: drivers for Chromium, NATS and RabbitMQ, sarama, and Confluent's client
-	for module in test/clients/sarama test/schemas/go test/amqp/clients/go test/bench/queue test/console test/embedding examples examples/testcontainers/go; do (cd $$module && go vet ./...) || exit 1; done
+	for module in test/clients/sarama test/amqp/clients/go test/bench/queue test/console test/embedding examples examples/testcontainers/go; do (cd $$module && go vet ./...) || exit 1; done
+	cd test/schemas/go && CGO_ENABLED=1 go vet ./...
 	cd test/bench/queue && go test ./...
 
 golangci: $(filter $(CURDIR)/.bin/%,$(GOLANGCI)) ## run vet, staticcheck and the other linters of .golangci.yml

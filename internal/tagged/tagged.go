@@ -155,9 +155,12 @@ const (
 	Owned = 10070 // DescribeClusterRequest, DescribeClusterResponse
 	// OnlyBindings narrows Owned to the bindings to the query's topic. It has no value.
 	OnlyBindings = 10071 // DescribeClusterRequest
-	// Registry is a registering.Call, and in the response a registering.Answer. Without a value it only
-	// asks whether there is a registry. If there is none, the response lacks the tag.
+	// Registry is a registering.Call, and in the response a registering.Answer. If there is no registry,
+	// the response lacks the tag.
 	Registry = 10110 // DescribeClusterRequest, DescribeClusterResponse
+	// HasRegistry has no value. The response has it if the request does, and there is a registry. A node
+	// answers ApiVersions even without a majority.
+	HasRegistry = 10111 // ApiVersionsRequest, ApiVersionsResponse
 	// NodeState has no value in a request. The brokers of the response then have a nodestate.State as
 	// JSON, unless it is empty.
 	NodeState = 10060 // DescribeClusterRequest, DescribeClusterResponse.Brokers

@@ -33,6 +33,7 @@ func (b *Broker) apiVersions(_ context.Context, r *Request, req *kmsg.ApiVersion
 	}
 	if req.Version >= 3 {
 		addFeatures(resp, b.Metadata.Image())
+		b.markRegistry(req, resp)
 	}
 	if r.Header.ClientID == kafkaerr.ObserverID && (b.isolated() || b.starting()) {
 		kafkaerr.MarkUnavailable(&resp.UnknownTags, b.unavailable())

@@ -15,7 +15,6 @@ var readsErrorTexts = []string{
 	// These read the errors of libraries, which export no values for them.
 	"cmd/balsa/internal/connect/dial_tls.go", "internal/archive/store/s3_credentials.go",
 	"internal/client/operator/probe.go", "internal/rules/kafkaerr/coordinators.go", "server/network/security.go",
-	"internal/client/schemas/builtin.go",
 	// These only lay out a message, and work with any wording.
 	"cmd/balsa/config_initial.go", "cmd/balsa/internal/queuecmd/schedule_create.go",
 	"internal/rules/kafkaerr/explained.go",

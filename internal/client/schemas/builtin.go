@@ -2,13 +2,11 @@ package schemas
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,20 +27,21 @@ func Builtin(cluster kmsg.Requestor) *Registry {
 
 // FindBuiltin is Builtin, but returns nil if the cluster has no registry.
 func FindBuiltin(ctx context.Context, cluster kmsg.Requestor) (*Registry, error) {
-	switch _, err := (tunnel{cluster}).ask(ctx, nil); {
-	case err == nil:
-		return Builtin(cluster), nil
-	case errors.Is(err, errOff), strings.Contains(err.Error(), "broker is too old"): // franz-go's, for Kafka before 2.8
-		return nil, nil
-	default:
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "balsa-cli", "1"
+	req.UnknownTags.Set(tagged.HasRegistry, nil)
+	resp, err := req.RequestWith(ctx, cluster)
+	if err != nil {
 		return nil, fmt.Errorf("ask whether the cluster has a schema registry: %w", err)
 	}
+	if !protocol.HasTag(&resp.UnknownTags, tagged.HasRegistry) {
+		return nil, nil
+	}
+	return Builtin(cluster), nil
 }
 
 // Builtin says whether the session uses the cluster's own registry.
 func (s *Session) Builtin() bool { return s != nil && s.registry.builtin }
-
-var errOff = errors.New("this node has no schema registry")
 
 // offAnswer stands for the answer of a node without a registry, while others have one. Once there is a schema,
 // all nodes answer. So the subject does not exist.
@@ -50,22 +49,6 @@ const offAnswer = `{"error_code": 40401, "message": "A node has no schema regist
 
 // tunnel carries HTTP requests in DescribeCluster.
 type tunnel struct{ cluster kmsg.Requestor }
-
-func (t tunnel) ask(ctx context.Context, call []byte) ([]byte, error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(tagged.Registry, call)
-	resp, err := req.RequestWith(ctx, t.cluster)
-	if err != nil {
-		return nil, err
-	}
-	if !protocol.HasTag(&resp.UnknownTags, tagged.Registry) {
-		if len(call) == 0 { // other brokers may refuse the request for any reason
-			return nil, errOff
-		}
-		return nil, cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errOff)
-	}
-	return protocol.BytesTag(&resp.UnknownTags, tagged.Registry), nil
-}
 
 // RoundTrip implements http.RoundTripper.
 func (t tunnel) RoundTrip(req *http.Request) (_ *http.Response, err error) {
@@ -76,12 +59,17 @@ func (t tunnel) RoundTrip(req *http.Request) (_ *http.Response, err error) {
 			return nil, err
 		}
 	}
-	raw, err := t.ask(req.Context(), wire.Append(nil, &call))
-	answer := registering.Answer{Status: http.StatusNotFound, Body: []byte(offAnswer)}
-	if err == nil {
-		err = wire.Decode(raw, &answer)
+	carrier := kmsg.NewPtrDescribeClusterRequest()
+	carrier.UnknownTags.Set(tagged.Registry, wire.Append(nil, &call))
+	resp, err := carrier.RequestWith(req.Context(), t.cluster)
+	if err != nil {
+		return nil, err
 	}
-	if err != nil && !errors.Is(err, errOff) {
+	answer := registering.Answer{Status: http.StatusNotFound, Body: []byte(offAnswer)}
+	if err = kerr.ErrorForCode(resp.ErrorCode); protocol.HasTag(&resp.UnknownTags, tagged.Registry) {
+		err = wire.Decode(protocol.BytesTag(&resp.UnknownTags, tagged.Registry), &answer)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &http.Response{
