@@ -179,8 +179,6 @@ func TestConsumerProtocol(t *testing.T) {
 	eventually(t, "new partitions are shared", func() bool { return shares("orders", 10, a, b) })
 	produceSpread(t, cl, "orders", 600, 700)
 	eventually(t, "everything is read", readAll(700, a, b, d))
-	a.leave()
-	b.leave()
 	lag := func() int64 {
 		lags, err := adm.Lag(within(t), "g")
 		if err != nil || lags["g"].FetchErr != nil {
@@ -188,7 +186,13 @@ func TestConsumerProtocol(t *testing.T) {
 		}
 		return lags["g"].Lag.Total()
 	}
-	eventually(t, "everything is committed", func() bool { return lag() == 0 })
+	// The members have their own OnPartitionsRevoked, so they do not commit when they leave.
+	eventually(t, "everything is committed", func() bool {
+		return a.cl.CommitUncommittedOffsets(within(t)) == nil && b.cl.CommitUncommittedOffsets(within(t)) == nil &&
+			lag() == 0
+	})
+	a.leave()
+	b.leave()
 	deleted, err := adm.DeleteGroups(within(t), "g")
 	must(t, err)
 	must(t, deleted["g"].Err)
