@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/tagged"
+	"balsa/protocol"
 )
 
 // silence makes the cluster leave all further requests of some kinds unanswered. The channel is closed
@@ -98,19 +100,50 @@ func TestReadersEndWhenNothingAnswers(t *testing.T) {
 	}
 }
 
+// silenceRegistry makes the cluster leave the question for its schema registry unanswered. The channel is closed
+// at the first one.
+func (k *kafka) silenceRegistry() <-chan struct{} {
+	asked := make(chan struct{})
+	first := sync.OnceFunc(func() { close(asked) })
+	k.cluster.ControlKey(kmsg.ApiVersions.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.cluster.KeepControl()
+		versions, ok := req.(*kmsg.ApiVersionsRequest)
+		if !ok || !protocol.HasTag(&versions.UnknownTags, tagged.HasRegistry) {
+			return nil, nil, false
+		}
+		first()
+		return nil, nil, true
+	})
+	return asked
+}
+
 func TestMemberEndsWhileItsJoinIsUnanswered(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
-	asked := k.silence(kmsg.JoinGroup)
-	ctx, interrupt := context.WithCancel(t.Context())
-	defer interrupt()
-	out, ended := background(ctx, "consume", "t", "--group", "g", "--timeout", "1s", "--brokers", k.brokers)
-	<-asked
-	interrupt()
-	select {
-	case <-ended:
-	case <-time.After(50 * time.Second): // the client gives up a join after a minute
-		t.Fatalf("the command waits for its join: %s", out)
+	for name, early := range map[string]bool{"while it reads": false, "while it asks for the registry": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			k := newKafka(t, kfake.SeedTopics(1, "t"))
+			unanswered := []<-chan struct{}{k.silence(kmsg.JoinGroup)}
+			if early {
+				unanswered = append(unanswered, k.silenceRegistry())
+			}
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			out, ended := background(ctx, "consume", "t", "--group", "g", "--timeout", "3s", "--brokers", k.brokers)
+			for _, asked := range unanswered {
+				select {
+				case <-asked:
+				case <-ended: // by its timeout, on a slow machine
+					return
+				}
+			}
+			interrupt()
+			select {
+			case <-ended:
+			case <-time.After(50 * time.Second): // the client gives up a join after a minute
+				t.Fatalf("the command waits for its join: %s", out)
+			}
+		})
 	}
 }
 

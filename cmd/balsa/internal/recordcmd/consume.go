@@ -121,17 +121,17 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 	// After leave, Close starts a goroutine that it does not wait for. Its last poll can block that goroutine.
 	defer client.AllowRebalance()
 	defer client.Close()
-	if c.connected != nil {
-		if err := c.connected(client); err != nil {
-			return err
-		}
-	}
 	loop := consumeLoop{
 		client: client, out: out, print: print, progress: progress, group: c.Group != "",
 		left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout, outage: c.newOutage(client, progress),
 	}
 	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, from: from, warn: c.Stalled, before: progress.positions()}
-	err = loop.run(ctx)
+	if c.connected != nil {
+		err = c.connected(client)
+	}
+	if err == nil {
+		err = loop.run(ctx)
+	}
 	if c.Group == "" {
 		return err
 	}
