@@ -39,10 +39,6 @@ func (s *Server) openAdmin() error {
 	if s.config.AdminListen == "" || s.config.AdminListen == config.NoAddress {
 		return nil
 	}
-	encryption, err := s.httpTLS()
-	if err != nil {
-		return fmt.Errorf("admin-listen: %w", err)
-	}
 	gate, err := s.gate()
 	if err != nil {
 		return fmt.Errorf("admin-listen: %w", err)
@@ -51,7 +47,7 @@ func (s *Server) openAdmin() error {
 	if err != nil {
 		return fmt.Errorf("admin-listen: %w", err)
 	}
-	sockets, err := listen(s.platform, s.config.AdminListen, s.logger)
+	sockets, encryption, err := s.listenHTTP(s.config.AdminListen)
 	if errors.Is(err, syscall.EADDRINUSE) && s.config.AdminListen == config.DefaultAdminListen {
 		s.logger.Info("no admin port: another process listens at its usual address; choose one with --admin-listen", "address", s.config.AdminListen)
 		return nil

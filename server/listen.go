@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"syscall"
 
 	"balsa/internal/platform"
+	"balsa/server/tlsfiles"
 )
 
 // listen opens the sockets of an address for clients. For localhost it opens two, 127.0.0.1 and
@@ -36,4 +38,20 @@ func listen(p platform.Platform, address string, logger *slog.Logger) ([]net.Lis
 		return []net.Listener{first}, nil
 	}
 	return []net.Listener{first, second}, nil
+}
+
+// listenHTTP opens the sockets of an HTTP port. Its TLS settings are those of the first listener for Kafka
+// clients, but without certificates of clients. They are nil if that listener has no TLS.
+func (s *Server) listenHTTP(address string) (_ []net.Listener, encryption *tls.Config, _ error) {
+	if first := s.config.ClientListeners()[0]; first.TLS() {
+		store, err := tlsfiles.Open(tlsfiles.Files{Cert: first.Cert, Key: first.Key}, s.logger)
+		if err != nil {
+			return nil, nil, err
+		}
+		if encryption, err = store.ServerConfig(tls.NoClientCert); err != nil {
+			return nil, nil, err
+		}
+	}
+	sockets, err := listen(s.platform, address, s.logger)
+	return sockets, encryption, err
 }

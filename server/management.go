@@ -24,11 +24,7 @@ func (s *Server) openManagement() error {
 	if s.config.AMQPManagementListen == "" {
 		return nil
 	}
-	encryption, err := s.httpTLS()
-	if err != nil {
-		return fmt.Errorf("amqp-management-listen: %w", err)
-	}
-	sockets, err := listen(s.platform, s.config.AMQPManagementListen, s.logger)
+	sockets, encryption, err := s.listenHTTP(s.config.AMQPManagementListen)
 	if err != nil {
 		return fmt.Errorf("amqp-management-listen: %w", err)
 	}

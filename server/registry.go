@@ -28,10 +28,7 @@ func (s *Server) openRegistry() error {
 	}
 	port := registry.Port{Identify: gate.Identify, Lasts: gate.Lasts, Anonymous: gate.Anonymous}
 	port.Connections = s.registryConnections()
-	if port.TLS, err = s.httpTLS(); err != nil {
-		return fmt.Errorf("registry-listen: %w", err)
-	}
-	if port.Sockets, err = listen(s.platform, s.config.RegistryListen, s.logger); err != nil {
+	if port.Sockets, port.TLS, err = s.listenHTTP(s.config.RegistryListen); err != nil {
 		return fmt.Errorf("registry-listen: %w", err)
 	}
 	if gate.Open && !(&clientListener{sockets: port.Sockets}).isLocal() {

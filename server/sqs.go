@@ -1,7 +1,6 @@
 package server
 
 import (
-	"crypto/tls"
 	"fmt"
 	"net/netip"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"balsa/server/access"
 	"balsa/server/internal/sqsbridge"
 	"balsa/server/sqs"
-	"balsa/server/tlsfiles"
 )
 
 // openSQS opens the sockets for clients of SQS.
@@ -19,11 +17,7 @@ func (s *Server) openSQS() error {
 	if s.config.SQSListen == "" {
 		return nil
 	}
-	encryption, err := s.httpTLS()
-	if err != nil {
-		return fmt.Errorf("sqs-listen: %w", err)
-	}
-	sockets, err := listen(s.platform, s.config.SQSListen, s.logger)
+	sockets, encryption, err := s.listenHTTP(s.config.SQSListen)
 	if err != nil {
 		return fmt.Errorf("sqs-listen: %w", err)
 	}
@@ -83,17 +77,3 @@ func (s *Server) newSQSBridge() *sqsbridge.Bridge {
 // SQSAddr returns the address at which clients of SQS reach this broker; empty without
 // config.SQSListen.
 func (s *Server) SQSAddr() string { return s.frontEnds.sqs.Addr() }
-
-// httpTLS returns the TLS settings for HTTP: those of the first listener for Kafka clients,
-// but without certificates of clients. Nil: no TLS.
-func (s *Server) httpTLS() (*tls.Config, error) {
-	first := s.config.ClientListeners()[0]
-	if !first.TLS() {
-		return nil, nil
-	}
-	store, err := tlsfiles.Open(tlsfiles.Files{Cert: first.Cert, Key: first.Key}, s.logger)
-	if err != nil {
-		return nil, err
-	}
-	return store.ServerConfig(tls.NoClientCert)
-}
