@@ -1,5 +1,6 @@
 """Confluent's serializers for Python. The package comment in ../doc.go describes the arguments."""
 
+import faulthandler
 import json
 import sys
 from datetime import datetime
@@ -18,6 +19,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import SerializationContext as Context
 from google.protobuf import descriptor_pb2, json_format, message_factory
 
+faulthandler.dump_traceback_later(150)  # shows where it hangs, before the test ends it
 brokers, url, descriptors, action = sys.argv[1:]
 registry = SchemaRegistryClient({"url": url})
 messages = message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(Path(descriptors).read_bytes()).file)

@@ -26,8 +26,8 @@ func (c *ImportCmd) Help() string {
 	return `The command copies all subjects with their ids, GUIDs, versions, soft deletions and levels of compatibility.
 It copies no modes, and changes nothing at the source. It needs the right alter on the cluster.
 
-It can be repeated, and then copies what is new. It never changes the schema of an id or a version. If one differs
-here, it names it, and the exit code is 1.`
+A second run copies only the versions that are missing here. The command never changes the schema of an id or a
+version. If the two registries disagree about one, the command names it and ends with exit code 1.`
 }
 
 // Run copies the registry.
