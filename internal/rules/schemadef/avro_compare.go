@@ -153,8 +153,10 @@ func (c *avroComparison) matches(r, w *avroType) bool {
 
 func (c *avroComparison) union(r, w *avroType) (faults report) {
 	// Many branches may have the writer's short name, so the one with its full name goes first.
-	if i := slices.IndexFunc(r.children, func(b *avroType) bool { return w.name != "" && b.name == w.name }); i >= 0 {
-		if c.spend(i / 16); c.reads(r.children[i], w) == nil {
+	if w.name != "" {
+		c.spend(len(r.children) / 16)
+		i := slices.IndexFunc(r.children, func(b *avroType) bool { return b.name == w.name })
+		if i >= 0 && c.reads(r.children[i], w) == nil {
 			return nil
 		}
 	}

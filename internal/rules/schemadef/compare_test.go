@@ -125,6 +125,8 @@ func TestJSONChanges(t *testing.T) {
 		{`"multipleOf":0.4`, `"multipleOf":0.2`, "", "multipleOf"},
 		{`"enum":["a"]`, `"enum":["b","a"]`, "", `value "b"`},
 		{`"enum":[` + numbers + `0]`, `"enum":[` + numbers + `-1,0]`, "", "value -1"},
+		{`"enum":[` + numbers + `null]`, `"anyOf":[{"type":"null"},{"enum":[` + numbers + `0]}]`, "", "value 0"},
+		{`"const":"a"`, `"const":"a","enum":["b"]`, `value "a"`, ""},
 		{`"$schema":"http://iglu.example/1-0-0#","type":"integer"`, `"type":"integer"`, "", ""},
 		{
 			`"patternProperties":{"^a":{"type":"string"}},` + closed,
@@ -156,6 +158,7 @@ func TestJSONChanges(t *testing.T) {
 	})
 	checkChanges(t, JSON, Lenient, object, []change{
 		{a, ab, "", ""},
+		{`"enum":[{"a":1}]`, a, `value {"a":1}`, "only listed values"},
 		{a, ab + `,"required":["b"]`, `requires the property "b"`, ""},
 		{a, `"properties":{"a":{"type":"integer"}}`, "#/properties/a: ", "#/properties/a: "},
 	})
@@ -175,6 +178,13 @@ func TestCostlyComparison(t *testing.T) {
 	}
 	if got := reader.Faults(parse(t, JSON, union(5000)), Strict); got == nil {
 		t.Error("no fault")
+	}
+
+	constant := `{"definitions":{"e":{"const":[` + repeated(20000, `"#"`) + `]}},"properties":{` +
+		repeated(600, `"p#":{"$ref":"\u0023/definitions/e"}`) + `}}`
+	if got := parse(t, JSON, constant).Faults(parse(t, JSON, constant), Strict); !strings.Contains(fmt.Sprint(got),
+		"too many steps") {
+		t.Errorf("many uses of a large value: %v", got)
 	}
 }
 

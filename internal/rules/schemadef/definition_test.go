@@ -3,6 +3,7 @@ package schemadef
 import (
 	"encoding/base64"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -103,10 +104,27 @@ func TestProtobufInBothForms(t *testing.T) {
 }
 
 func TestGroupKeepsItsPosition(t *testing.T) {
-	text := parse(t, Protobuf, `message M { message N {} optional group G = 1 {} message O {} }`)
-	printed := parse(t, Protobuf, base64.StdEncoding.EncodeToString(text.Serialized)).Text
-	if parse(t, Protobuf, printed).Fingerprint != text.Fingerprint {
-		t.Errorf("the printed text is another schema:\n%s", printed)
+	for _, group := range []string{`optional group G = 1 {}`, `oneof o { int32 a = 1; group G = 2 {} }`} {
+		text := parse(t, Protobuf, `message M { message N {} `+group+` message O {} }`)
+		printed := parse(t, Protobuf, base64.StdEncoding.EncodeToString(text.Serialized)).Text
+		if parse(t, Protobuf, printed).Fingerprint != text.Fingerprint {
+			t.Errorf("the printed text is another schema:\n%s", printed)
+		}
+	}
+	text := parse(t, Protobuf, `message M { extensions 1; extend M { optional group G = 1 {} } message O {} }`)
+	_, err := Parse(t.Context(), Protobuf, []Source{{Text: base64.StdEncoding.EncodeToString(text.Serialized)}})
+	if !strings.Contains(fmt.Sprint(err), "M.G would change its position") {
+		t.Errorf("a group that the printer moves: %v", err)
+	}
+}
+
+func TestAnchoredPatternsTakeLittleMemory(t *testing.T) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	parse(t, JSON, `{"properties":{`+repeated(20, `"p#":{"pattern":"^#\\pL{950}$"}`)+`}}`)
+	runtime.ReadMemStats(&after)
+	if took := (after.TotalAlloc - before.TotalAlloc) >> 20; took > 30 {
+		t.Errorf("they took %d MiB", took)
 	}
 }
 

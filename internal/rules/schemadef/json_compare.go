@@ -230,13 +230,17 @@ func (c *jsonComparison) acceptsAll(r, w *jsonschema.Schema, values []any, types
 
 // partition divides values by whether a list has them in the same spelling.
 func (c *jsonComparison) partition(values, list []any) (listed, unlisted []any) {
-	c.spend(len(values) + len(list))
+	spell := func(value any) string {
+		text := jsonText(value)
+		c.spend(1 + len(text)/4)
+		return text
+	}
 	known := make(map[string]bool, len(list))
 	for _, value := range list {
-		known[jsonText(value)] = true
+		known[spell(value)] = true
 	}
 	for _, value := range values {
-		if known[jsonText(value)] {
+		if known[spell(value)] {
 			listed = append(listed, value)
 		} else {
 			unlisted = append(unlisted, value)

@@ -29,8 +29,11 @@ func (c *jsonComparison) ownKeywords(r *jsonschema.Schema, writers []*jsonschema
 		k.fail("the reader refuses the writer's values of type %s", extra)
 		return k.faults
 	}
-	if r.Enum != nil || r.Const != nil {
-		k.values(types)
+	if r.Enum != nil {
+		k.values(r.Enum.Values, types)
+	}
+	if r.Const != nil {
+		k.values([]any{*r.Const}, types)
 	}
 	k.conditions()
 	if types&(integerType|numberType) != 0 {
@@ -82,12 +85,12 @@ func (k *keywords) same(a, b *jsonschema.Schema) bool {
 	return k.includes(a, b, anyType) == nil && k.includes(b, a, anyType) == nil
 }
 
-// values compares an enum or const.
-func (k *keywords) values(types jsonTypes) {
-	listed, _ := listedValues([]*jsonschema.Schema{k.r})
+// values compares the reader's enum or const.
+func (k *keywords) values(listed []any, types jsonTypes) {
 	if written, ok := listedValues(k.writers); ok {
-		if _, unlisted := k.partition(written, listed); unlisted != nil {
-			k.fail("the reader refuses the writer's value %s", jsonText(unlisted[0]))
+		_, unlisted := k.partition(written, listed)
+		if i := slices.IndexFunc(unlisted, func(value any) bool { return typeOf(value)&types != 0 }); i >= 0 {
+			k.fail("the reader refuses the writer's value %s", jsonText(unlisted[i]))
 		}
 		return
 	}

@@ -98,7 +98,7 @@ func (k *keywords) property(name string) {
 			}
 		}
 		switch open := written[len(written)-1].Bool != nil; {
-		case faults == nil, !known && open && k.lenient:
+		case faults == nil, !known && open && k.namesAll():
 		case !known && open:
 			k.faults.add(location(read),
 				"the writer does not describe the property %q, so its records may have any value there; "+
@@ -124,7 +124,7 @@ func (k *keywords) pattern(pattern jsonschema.Regexp) {
 				return false
 			}
 		}
-		return k.lenient && k.others(w).Bool != nil || k.includes(read, k.others(w), anyType) == nil
+		return k.namesAll() && k.others(w).Bool != nil || k.includes(read, k.others(w), anyType) == nil
 	})
 }
 
@@ -142,4 +142,11 @@ func patternSchema(s *jsonschema.Schema, pattern jsonschema.Regexp) *jsonschema.
 		}
 	}
 	return nil
+}
+
+// namesAll says whether the writer's records are assumed to have only the properties that it names. A list of
+// values shows which they really have.
+func (k *keywords) namesAll() bool {
+	_, listed := listedValues(k.writers)
+	return k.lenient && !listed
 }

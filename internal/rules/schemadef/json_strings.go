@@ -62,9 +62,12 @@ func instructions(re *syntax.Regexp) int {
 }
 
 func (c *Validator) newPattern(text string) (jsonschema.Regexp, error) {
-	linear, err := regexp.Compile(text)
+	_, err := syntax.Parse(text, syntax.Perl)
 	if err == nil {
-		return linear, nil
+		// The empty group keeps Go from building a one-pass matcher. That has a copy of a class for each
+		// repetition, so ^\pL{950}$ would take 8 MiB.
+		linear, err := regexp.Compile("()" + text)
+		return linearPattern{linear, text}, err
 	}
 	if len(text) > MaxBacktrackingPattern {
 		return nil, err
@@ -78,6 +81,16 @@ func (c *Validator) newPattern(text string) (jsonschema.Regexp, error) {
 	}
 	return nil, err
 }
+
+// linearPattern is a pattern for Go's engine.
+type linearPattern struct {
+	*regexp.Regexp
+
+	text string
+}
+
+// String implements jsonschema.Regexp.
+func (p linearPattern) String() string { return p.text }
 
 // backtrackingPattern is a pattern of a Validator. It is used only while that one's mutex is held.
 type backtrackingPattern struct {

@@ -34,8 +34,12 @@ func parseProtobufDefinition(ctx context.Context, files []Source) (*Definition, 
 	if d.Text, err = printProtobuf(file); err != nil {
 		return nil, fmt.Errorf("print the descriptor: %w", err)
 	}
-	if _, _, err := identifyProtobuf(ctx, append(files[:own:own], Source{Text: d.Text})); err != nil {
+	printed, _, err := identifyProtobuf(ctx, append(files[:own:own], Source{Text: d.Text}))
+	if err != nil {
 		return nil, fmt.Errorf("the descriptor has no valid text: %w", err)
+	}
+	if name := movedMessage(file.Root.Messages(), printed.Root.Messages()); name != "" {
+		return nil, fmt.Errorf("%s would change its position in the descriptor's text; send the schema as a text", name)
 	}
 	return d, nil
 }

@@ -44,24 +44,53 @@ func orderMembers(name protoreflect.FullName, m *descriptorpb.DescriptorProto, v
 	for i, nested := range m.GetNestedType() {
 		positions["."+string(name)+"."+nested.GetName()] = i
 	}
-	next, begun := 0, map[int32]bool{}
-	for i, f := range m.GetField() {
+	next := 0
+	// upTo visits the nested messages up to the one that a map or a group declares.
+	upTo := func(f *descriptorpb.FieldDescriptorProto) {
 		at, nested := positions[f.GetTypeName()]
 		isGroup := f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP
-		if nested && (isGroup || m.GetNestedType()[at].GetOptions().GetMapEntry()) { // the field declares that type
-			for ; next <= at; next++ {
-				visit(messages, next)
-			}
+		for ; nested && next <= at && (isGroup || m.GetNestedType()[at].GetOptions().GetMapEntry()); next++ {
+			visit(messages, next)
 		}
-		if f.OneofIndex != nil && !begun[f.GetOneofIndex()] {
-			begun[f.GetOneofIndex()] = true
-			visit(oneofs, int(f.GetOneofIndex()))
+	}
+	all := m.GetField()
+	for i := 0; i < len(all); {
+		end := i + 1 // of the fields that are printed together
+		for all[i].OneofIndex != nil && end < len(all) && all[end].OneofIndex != nil &&
+			all[end].GetOneofIndex() == all[i].GetOneofIndex() {
+			end++
 		}
-		visit(fields, i)
+		for _, f := range all[i:end] {
+			upTo(f)
+		}
+		if all[i].OneofIndex != nil {
+			visit(oneofs, int(all[i].GetOneofIndex()))
+		}
+		for ; i < end; i++ {
+			visit(fields, i)
+		}
 	}
 	for ; next < len(m.GetNestedType()); next++ {
 		visit(messages, next)
 	}
+}
+
+// movedMessage returns the first message that has another position in a printed text, or "".
+func movedMessage(messages, printed protoreflect.MessageDescriptors) protoreflect.FullName {
+	for i := range messages.Len() {
+		m := messages.Get(i)
+		same := printed.ByName(m.Name())
+		if m.IsMapEntry() { // no record names it
+			continue
+		}
+		if same == nil || same.Index() != i {
+			return m.FullName()
+		}
+		if name := movedMessage(m.Messages(), same.Messages()); name != "" {
+			return name
+		}
+	}
+	return ""
 }
 
 var (
