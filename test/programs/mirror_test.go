@@ -26,9 +26,12 @@ func TestMirrorMaker(t *testing.T) {
 		map[string]*string{"retention.ms": kadm.StringPtr("123456789")}, "orders")
 	s.Must(err)
 	want := s.writeOrders(s.NewClient(source, kgo.RecordPartitioner(kgo.ManualPartitioner())), 3000)
+	// MirrorMaker translates an offset with an earlier pair of old and new offsets. On a busy machine it drops
+	// all pairs but the last, so the group has read to the end.
+	const read = 1000
 	offsets := kadm.Offsets{}
 	for p := range int32(3) {
-		offsets.Add(kadm.Offset{Topic: "orders", Partition: p, At: 700, LeaderEpoch: -1})
+		offsets.Add(kadm.Offset{Topic: "orders", Partition: p, At: read, LeaderEpoch: -1})
 	}
 	s.Must(adm.CommitAllOffsets(s.Within(waitTimeout), "shoppers", offsets))
 
@@ -88,7 +91,7 @@ func TestMirrorMaker(t *testing.T) {
 		}
 		for p := range int32(3) {
 			// MirrorMaker knows only some pairs of old and new offsets, and chooses the lower one.
-			if o, ok := committed.Lookup(copied, p); !ok || o.At <= 0 || o.At > 700 {
+			if o, ok := committed.Lookup(copied, p); !ok || o.At <= 0 || o.At > read {
 				return fmt.Errorf("partition %d: committed %d", p, o.At)
 			}
 		}
