@@ -147,6 +147,14 @@ func TestMemberEndsWhileItsJoinIsUnanswered(t *testing.T) {
 	}
 }
 
+func TestFailedLeaveHidesNoCause(t *testing.T) {
+	t.Parallel()
+	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k.silence(kmsg.JoinGroup)
+	k.try("", "consume", "t", "--group", "g", "--timeout", "3s", "--schema-registry", "ftp://localhost").
+		exits(cli.ExitUsage, "--schema-registry")
+}
+
 func TestUnansweredChangeIsReported(t *testing.T) {
 	t.Parallel()
 	const unknown = "that change may be made or not"

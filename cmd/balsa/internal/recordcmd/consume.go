@@ -121,25 +121,27 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 	// After leave, Close starts a goroutine that it does not wait for. Its last poll can block that goroutine.
 	defer client.AllowRebalance()
 	defer client.Close()
+	end := func() (err error) {
+		if c.Group == "" {
+			return nil
+		}
+		if err = leave(ctx, client, c.Timeout); err != nil {
+			abandon() // or Close waits for an unanswered join, for as long as a rebalance may take
+		}
+		return err
+	}
+	if c.connected != nil {
+		if err := c.connected(client); err != nil {
+			return cmp.Or(err, end())
+		}
+	}
 	loop := consumeLoop{
 		client: client, out: out, print: print, progress: progress, group: c.Group != "",
 		left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout, outage: c.newOutage(client, progress),
 	}
 	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, from: from, warn: c.Stalled, before: progress.positions()}
-	if c.connected != nil {
-		err = c.connected(client)
-	}
-	if err == nil {
-		err = loop.run(ctx)
-	}
-	if c.Group == "" {
-		return err
-	}
-	if failed := leave(ctx, client, c.Timeout); failed != nil {
-		abandon() // or Close waits for an unanswered join, for as long as a rebalance may take
-		return failed
-	}
-	return err
+	err = loop.run(ctx)
+	return cmp.Or(end(), err)
 }
 
 // connect checks the topics, resolves the positions and returns a client that reads.
