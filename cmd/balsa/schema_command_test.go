@@ -158,6 +158,23 @@ func TestImportRegistry(t *testing.T) {
 	target.says("", run, cli.ExitOK, "version 2 of late: only balsa has it")
 }
 
+func TestImportOfAWithheldVersion(t *testing.T) {
+	t.Parallel()
+	source, target := newRegistry(t), newRegistry(t)
+	source.says(`"int"`, "schema register n -", cli.ExitOK)
+	target.says("", "import registry "+source.url, cli.ExitOK)
+	to, _ := url.Parse(source.url)
+	routes := http.NewServeMux()
+	routes.Handle("/", httputil.NewSingleHostReverseProxy(to))
+	routes.Handle("/subjects/n/versions/1", http.NotFoundHandler())
+	hiding := httptest.NewServer(routes)
+	t.Cleanup(hiding.Close)
+	stdout, stderr, code := target.balsa("", "import", "registry", hiding.URL)
+	if code != cli.ExitFailed || !strings.Contains(stdout, "nor compared") || strings.Contains(stderr, "only balsa") {
+		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
+	}
+}
+
 func TestImportRegistryChangesNoSchema(t *testing.T) {
 	t.Parallel()
 	source, target := newRegistry(t), newRegistry(t)

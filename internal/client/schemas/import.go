@@ -136,7 +136,8 @@ func (a *API) Import(ctx context.Context, c *Copy, done *atomic.Int64) (*Importe
 			highest = max(highest, int64(s.ID))
 		}
 		for _, number := range b.withheld {
-			const reason = "The source lists it, but does not return it. If it is deleted there, enable it again."
+			const reason = "The source lists it, but does not return it, so it is neither copied nor compared. " +
+				"If it is deleted there, enable it again."
 			run.Failed = append(run.Failed, Problem{b.name, number, reason})
 			run.failed[registering.Reference{Subject: b.name, Version: number}] = true
 		}
@@ -223,7 +224,7 @@ func (r *importing) noteOwnVersions(ctx context.Context, b copiedSubject) error 
 	for _, number := range here {
 		if _, has := slices.BinarySearchFunc(b.versions, number, func(s registering.Schema, n int32) int {
 			return cmp.Compare(s.Version, n)
-		}); !has {
+		}); !has && !slices.Contains(b.withheld, number) {
 			r.note(b.name, number, "only balsa has it; it is kept")
 		}
 	}

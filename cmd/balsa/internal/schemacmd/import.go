@@ -26,8 +26,8 @@ func (c *ImportCmd) Help() string {
 	return `The command copies all subjects with their ids, GUIDs, versions, soft deletions and levels of compatibility.
 It copies no modes, and changes nothing at the source. It needs the right alter on the cluster.
 
-A second run copies only the versions that are missing here. The command never changes the schema of an id or a
-version. If the two registries disagree about one, the command names it and ends with exit code 1.`
+A second run copies new versions and soft deletions, and sets the source's levels again. The command never changes
+the schema of an id or a version. If the two registries disagree about one, it names that one and ends with exit code 1.`
 }
 
 // Run copies the registry.
@@ -96,7 +96,7 @@ func (c *ImportCmd) print(std *cli.Streams, result *schemas.Imported) (err error
 			result.Known, result.NextID)
 	}
 	if n := len(result.Failed); n > 0 {
-		return cli.Failf("records with these schemas cannot be read correctly here; see docs/moving.md",
+		return cli.Failf("records with these schemas may be unreadable here, or be decoded wrongly; see docs/moving.md",
 			"%d of the source's versions and configs cannot be imported", n)
 	}
 	return err
