@@ -27,7 +27,7 @@ func (c *ImportCmd) Help() string {
 It copies no modes, and changes nothing at the source. It needs the right alter on the cluster.
 
 A second run copies new versions and soft deletions, and sets the source's levels again. The command never changes
-the schema of an id or a version. If the two registries disagree about one, it names that one and ends with exit code 1.`
+the schema of an id or a version. If the two registries disagree about one, it names that one, and the exit code is 1.`
 }
 
 // Run copies the registry.
