@@ -21,7 +21,8 @@ from google.protobuf import descriptor_pb2, json_format, message_factory
 
 faulthandler.dump_traceback_later(150)  # shows where it hangs, before the test ends it
 brokers, url, descriptors, action = sys.argv[1:]
-registry = SchemaRegistryClient({"url": url})
+# Apicurio may never finish an answer. The client repeats a request only after a timeout, and has none by default.
+registry = SchemaRegistryClient({"url": url, "timeout": 20 if "/apis/ccompat/" in url else None})
 messages = message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(Path(descriptors).read_bytes()).file)
 
 
