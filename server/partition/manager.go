@@ -106,7 +106,8 @@ type Manager struct {
 	feed    replica.Feed
 	image   atomic.Pointer[cluster.Image]
 
-	syncing sync.Mutex // held while replicas are opened or removed; guards the next three fields
+	syncing sync.Mutex // held while replicas are opened or removed; guards the next four fields
+	closed  bool
 	// mayDelete is false while a starting node replays old metadata, until RemoveOrphans. Data must
 	// not be deleted because of an old image: a later one may assign the replica to this node
 	// again.
@@ -310,10 +311,11 @@ func (m *Manager) sweep(r *localReplica, expiry int64, retention bool) error {
 	return nil
 }
 
-// Close closes all replicas. Their data stays on disk.
+// Close closes all replicas. Their data stays on disk. Afterwards no replica is opened or rebuilt.
 func (m *Manager) Close() error {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
+	m.closed = true
 	m.mu.Lock()
 	replicas := m.replicas
 	m.replicas = map[raft.GroupID]*localReplica{}

@@ -112,6 +112,9 @@ func (m *Manager) retryAside() {
 func (m *Manager) Rebuild(_ context.Context, id raft.GroupID, occurrence uint64) error {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
+	if m.closed {
+		return fmt.Errorf("replica %s is not rebuilt now: its node is stopping", id)
+	}
 	image := m.image.Load()
 	if !assigned(image, id, m.Node) {
 		return fmt.Errorf("replica %s is no longer assigned to this node", id)

@@ -197,6 +197,32 @@ func TestRebuiltReplicaIsOutOfService(t *testing.T) {
 	rebuild(f.group().Incarnation()) // this time it is open
 }
 
+// A leader's order or new metadata may come while the node stops. Nobody would close that replica.
+func TestNothingOpensAfterClose(t *testing.T) {
+	f := newFixture(t, nil)
+	if _, err := f.produce(records(t, -1, -1, -1, "x")); err != nil {
+		t.Fatal(err)
+	}
+	id := raft.GroupID{Topic: topicID}
+	f.stop()
+	if err := f.fs.RemoveAll("data/logs/" + id.String()); err != nil {
+		t.Fatal(err)
+	}
+	f.start()
+	damage, _ := f.manager.Damaged(id)
+	if err := f.manager.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.manager.Rebuild(t.Context(), id, damage); err == nil {
+		t.Error("it was rebuilt")
+	}
+	f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
+	f.place(cluster.Partition{Replicas: []raft.NodeID{1}, Epoch: 3})
+	if f.manager.lookup(id) != nil {
+		t.Error("it is open")
+	}
+}
+
 // An order to rebuild applies to one occurrence of damage only.
 func TestRebuildOnlyWhatIsDamaged(t *testing.T) {
 	f := newFixture(t, nil)

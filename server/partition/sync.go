@@ -98,7 +98,7 @@ func (m *Manager) isAside(id raft.GroupID) bool {
 // openAll opens replicas, openConcurrency at a time. A replica that cannot be opened is set aside.
 // Elections begin with the first, as soon as the other voters have opened it.
 func (m *Manager) openAll(image *cluster.Image, ids []raft.GroupID) {
-	if len(ids) == 0 {
+	if len(ids) == 0 || m.closed {
 		return
 	}
 	defer m.Host.Opening()()
