@@ -64,8 +64,8 @@ type Director struct {
 	scratch scratchTopics
 	nodes   sync.Mutex // held while a node is drained, added or removed
 
-	// A node that is stopped for good is like a lost disk until its removal has succeeded. The
-	// metadata need not survive both at once.
+	// A node that is stopped for good is like a lost disk until it has left the metadata and all
+	// partitions. No group need survive both at once.
 	leaving, lostDisk atomic.Bool
 
 	mu           sync.Mutex // guards the fields below

@@ -122,7 +122,6 @@ func (d *Director) removeNode(c *work.Client, node int32) error {
 	// A node that starts again after its removal joins anew, so it is stopped first.
 	d.Cluster.RemoveNode(node)
 	err := c.Await("unregister", func(ctx context.Context) error { return cluster.Unregister(ctx, node) })
-	d.leaving.Store(false)
 	// Another operator may have put the node back into a partition while it was drained.
 	return errors.Join(err, c.Await("drain again", drained))
 }
