@@ -1,6 +1,6 @@
 # balsa. `make help` lists the targets.
 
-# 0.5.0+3 is three commits after release 0.5, so packages of later commits count as newer.
+# 0.6.0+3 is three commits after release 0.6, so packages of later commits count as newer.
 # Without the history, as in a shallow clone, the count is 0.
 RELEASE := $(shell grep '^[0-9a-f]' test/compat/releases | tail -n 1)
 VERSION := $(word 2,$(RELEASE)).0+$(shell git rev-list --count $(word 1,$(RELEASE))..HEAD 2>/dev/null || echo 0)
@@ -229,7 +229,7 @@ examples: build ## run the clients and the shop of examples/, and check their re
 	BALSA_BINARY=$(CURDIR)/bin/balsa test/examples/clients.sh
 	BALSA_BINARY=$(CURDIR)/bin/balsa test/examples/shop.sh
 
-compat: build ## try data and programs of released versions with this one (COMPATFLAGS=-last: only the last)
+compat: build ## try the data of all releases, and the programs of the last (COMPATFLAGS=-last: only the last release)
 	$(SUITE) -tags compat -v ./test/compat $(COMPATFLAGS)
 
 # One plan at a time, because each has a load for two cores.

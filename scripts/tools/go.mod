@@ -4,7 +4,6 @@ go 1.27.4
 
 tool (
 	github.com/goreleaser/nfpm/v2/cmd/nfpm
-	golang.org/x/exp/cmd/apidiff
 	golang.org/x/vuln/cmd/govulncheck
 	mvdan.cc/gofumpt
 )

@@ -1,6 +1,6 @@
-// Package compat tests the two promises that balsa makes to those who already use it: a program
-// written for a released version keeps working, and data that one stored opens whole. The file
-// releases names the commits of those versions; the tests build each of them from the repository's
+// Package compat tests the two promises that balsa makes to its users: a program that follows the
+// manual of the last release keeps working, and the data of any release opens whole. The file
+// releases names the commits of the releases; the tests build each of them from the repository's
 // history, so they need a clone that has it.
 //
 // A node runs beside only the last release. So the tests upgrade a cluster of that release node by

@@ -10,35 +10,21 @@ import (
 	"balsa/test/harness"
 )
 
-// A program that embeds the broker compiles against the released version and against this one, and
-// does the same.
-func TestPrograms(t *testing.T) {
+// A program with all the Go names of the last release's manual compiles and runs in a module of its own.
+func TestProgram(t *testing.T) {
+	t.Parallel()
 	root, err := harness.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	forEachRelease(t, func(t *testing.T, r release) {
-		tags := "-tags="
-		if r.first(t) {
-			tags += "first"
-		}
-		// Inside the release's own module, the program needs no packages but those of its binary.
-		dirs := map[string]string{"released": filepath.Join(r.source, "testdata", "program"), "now": t.TempDir()}
-		for name, dir := range dirs {
-			if err := os.CopyFS(dir, os.DirFS("testdata/program")); err != nil {
-				t.Fatal(err)
-			}
-			mode := "-mod=readonly"
-			if name == "now" {
-				mode = "-mod=mod"
-				makeModule(t, dir, root)
-			}
-			out := run(t, dir, "env", "CGO_ENABLED=0", "go", "run", "-trimpath", mode, tags, ".")
-			if out != "hello from a program\n" {
-				t.Errorf("%s: the program printed %q", name, out)
-			}
-		}
-	})
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/program")); err != nil {
+		t.Fatal(err)
+	}
+	makeModule(t, dir, root)
+	if out := run(t, dir, "go", "run", "-mod=mod", "."); out != "hello from a program\n" {
+		t.Errorf("the program printed %q", out)
+	}
 }
 
 // makeModule makes the program in dir a module of its own, which uses the balsa in root.

@@ -29,7 +29,6 @@ const (
 // release is a version that people use.
 type release struct {
 	version string
-	source  string // its files
 	binary  string
 }
 
@@ -78,7 +77,7 @@ func forEachReleaseSince(t *testing.T, version string, test func(t *testing.T, r
 	}
 }
 
-// withLastRelease runs a test of a mixed cluster. A node runs beside no older release.
+// withLastRelease runs a test of a mixed cluster or of a program. Older releases have no such promise.
 func withLastRelease(t *testing.T, test func(t *testing.T, r release)) {
 	t.Helper()
 	forEachReleaseSince(t, lastVersion(t), test)
@@ -121,11 +120,11 @@ func build(t *testing.T, version string) release {
 	if r, ok := built[version]; ok {
 		return r
 	}
-	source, binary, err := releases.Build(all[i].Commit, builds)
+	binary, err := releases.Build(all[i].Commit, builds)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := release{version: version, source: source, binary: binary}
+	r := release{version: version, binary: binary}
 	built[version] = r
 	return r
 }

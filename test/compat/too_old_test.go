@@ -18,7 +18,7 @@ import (
 // tooOld is the latest release that a node refuses to run beside.
 const tooOld = "0.4"
 
-const remedy = "upgrade all nodes to 0.5 first, or stop all nodes and upgrade them together"
+const remedy = "stop all nodes and upgrade them together"
 
 // mistake is a cluster of three nodes with a topic, into which an operator mixes another version.
 type mistake struct {
@@ -71,7 +71,7 @@ func (m *mistake) awaitRemedy(n *harness.Node) (lines int) {
 	return lines
 }
 
-// One node of a running cluster is upgraded by two releases. The others go on without it. Then the
+// One node of a running cluster skips a release. The others go on without it. Then the
 // operator takes either way out of docs/upgrade.md.
 func TestOneNodeSkipsARelease(t *testing.T) {
 	t.Parallel()
@@ -101,7 +101,7 @@ func TestOneNodeSkipsARelease(t *testing.T) {
 	}
 }
 
-// A node cannot join a cluster that is two releases away. It leaves no trace there, and joins once it
+// A node cannot join a cluster across a skipped release. It leaves no trace there, and joins once it
 // has the cluster's version.
 func TestJoinAcrossTwoReleases(t *testing.T) {
 	t.Parallel()

@@ -63,7 +63,7 @@ func writeOldData(ctx context.Context, commit, to string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	_, binary, err := releases.Build(commit, dir)
+	binary, err := releases.Build(commit, dir)
 	if err != nil {
 		return err
 	}

@@ -45,8 +45,8 @@ func (h *Hello) checkMark(want uint8) error {
 	if h.Mark&want == want {
 		return nil
 	}
-	return fmt.Errorf("node %d runs balsa 0.4 or earlier, and node %d runs beside only 0.5 or later: "+
-		"upgrade all nodes to 0.5 first, or stop all nodes and upgrade them together", h.From, h.To)
+	return fmt.Errorf("node %d runs balsa 0.4 or earlier, and node %d runs beside only 0.6 or later: "+
+		"upgrade all nodes one release at a time, or stop all nodes and upgrade them together", h.From, h.To)
 }
 
 const helloMagic = 0x62616c31 // "bal1": the protocol and its version

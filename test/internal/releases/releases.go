@@ -30,13 +30,14 @@ func List() (all []Release, err error) {
 	return all, err
 }
 
-// Build takes a commit's files out of the repository, and compiles them. Both results are in dir.
-func Build(commit, dir string) (source, binary string, err error) {
+// Build takes a commit's files out of the repository, and compiles them. The binary is in dir.
+func Build(commit, dir string) (binary string, err error) {
 	root, err := harness.Root()
 	if err != nil {
-		return "", "", err
+		return "", err
 	}
-	source, binary = filepath.Join(dir, commit), filepath.Join(dir, commit+".bin", "balsa")
+	source := filepath.Join(dir, commit)
+	binary = filepath.Join(dir, commit+".bin", "balsa")
 	for _, argv := range [][]string{
 		{"git", "-C", root, "archive", "--prefix", commit + "/", "-o", source + ".tar", commit},
 		{"tar", "-C", dir, "-xf", source + ".tar"},
@@ -44,8 +45,8 @@ func Build(commit, dir string) (source, binary string, err error) {
 		{"env", "CGO_ENABLED=0", "go", "build", "-C", source, "-trimpath", "-o", binary, "./cmd/balsa"},
 	} {
 		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
-			return "", "", fmt.Errorf("build %s, which needs a clone with its history: %w\n%s", commit, err, out)
+			return "", fmt.Errorf("build %s, which needs a clone with its history: %w\n%s", commit, err, out)
 		}
 	}
-	return source, binary, nil
+	return binary, nil
 }

@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// Every setting of the released version is there, with its default. Settings are also flags and
+// Every setting of the last release is there, with its default. Settings are also flags and
 // environment variables.
 func TestSettings(t *testing.T) {
 	binary := current(t)
-	forEachRelease(t, func(t *testing.T, r release) {
+	withLastRelease(t, func(t *testing.T, r release) {
 		now := settings(run(t, "", binary, "server", "--print-config"))
 		before := settings(run(t, "", r.binary, "server", "--print-config"))
 		for _, name := range slices.Sorted(maps.Keys(before)) {
@@ -43,10 +43,10 @@ func settings(text string) map[string]string {
 	return found
 }
 
-// Every command of the released version is there, with its arguments and flags, and their defaults.
+// Every command of the last release is there, with its arguments and flags, and their defaults.
 func TestCommands(t *testing.T) {
 	binary := current(t)
-	forEachRelease(t, func(t *testing.T, r release) {
+	withLastRelease(t, func(t *testing.T, r release) {
 		commands := commandsOf(run(t, "", r.binary, "--help"))
 		if len(commands) < 30 {
 			t.Errorf("found only the commands %q", commands)
