@@ -96,8 +96,8 @@ func (s *clientSettings) readCertificates(c *clientConfigCmd) error {
 			s.caFile = exportedCA
 		}
 		if s.caFile == "" {
-			s.caFile = connect.CAFile(p.Path)
-			return os.WriteFile(s.caFile, []byte(s.ca), 0o644) //nolint:gosec // a certificate is no secret
+			s.caFile, err = p.WriteCA()
+			return err
 		}
 	}
 	return nil

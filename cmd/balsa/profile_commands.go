@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
+	"maps"
 	"path/filepath"
 	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/safetext"
 )
 
 type profileCmd struct {
@@ -27,6 +28,7 @@ Every command that is a client uses one of them:
   1. the one that --profile or BALSA_PROFILE names, which may also be the path of a file;
   2. otherwise the one that has an address of --brokers or BALSA_BROKERS;
   3. without addresses the profile "default", and without that localhost:9092.
+If the profiles of several clusters have the address, the server's certificate chooses among them.
 Flags come before the environment, and that before the profile.
 
 The password of a user comes from --password-file, BALSA_PASSWORD, the profile or a prompt, in this order. There is
@@ -52,7 +54,7 @@ func (c *profileSaveCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	p, err := connect.ReadProfile(path)
+	p, err := connect.ProfileToChange(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		p, err = &connect.Profile{Path: path, Name: c.Name}, nil
 	}
@@ -71,7 +73,12 @@ func (c *profileSaveCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	client.Close()
+	before := *p
+	before.OtherUsers = maps.Clone(p.OtherUsers)
 	if err := c.update(p, id); err != nil {
+		return err
+	}
+	if err := c.checkSameCluster(&before, p, id.User); err != nil {
 		return err
 	}
 	if err := c.updateRegistry(ctx, p); err != nil {
@@ -81,6 +88,25 @@ func (c *profileSaveCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return cli.Failf("", "save profile %s: %w", c.Name, err)
 	}
 	fmt.Fprintf(std.Out, "saved profile %s: %s\n", p.Name, profileSummary(p))
+	return nil
+}
+
+// checkSameCluster refuses to turn a profile with passwords into that of another cluster. It may have
+// the only copy of them.
+func (c *profileSaveCmd) checkSameCluster(before, after *connect.Profile, user string) error {
+	from, err := c.ProfileInUse()
+	if err != nil || !before.HasPasswords() {
+		return err
+	}
+	elsewhere := len(before.Brokers) > 0 && !before.Has(after.Brokers)
+	unused := from == nil || from.Path != before.Path
+	password := before.PasswordOf(user)
+	replaced := password != "" && password != after.PasswordOf(user)
+	if elsewhere && (unused || replaced) || replaced && before.CA != after.CA {
+		return cli.Failf("save under another name, or `balsa profile remove` it first. If its cluster has only moved, "+
+			"add --profile "+safetext.Word(c.Name),
+			"profile %s has the passwords of another cluster (%s)", c.Name, profileSummary(before))
+	}
 	return nil
 }
 
@@ -190,18 +216,25 @@ type profileRemoveCmd struct {
 	Names []string `arg:"" name:"profile" help:"Profiles to delete."`
 }
 
-// Run deletes the files.
+// Run deletes the files. It checks all names before it deletes the first.
 func (c *profileRemoveCmd) Run(std *cli.Streams) error {
-	for _, name := range c.Names {
+	profiles := make([]*connect.Profile, len(c.Names))
+	for i, name := range c.Names {
 		path, err := connect.ProfilePath(name)
 		if err != nil {
 			return err
 		}
-		if err := os.Remove(path); err != nil {
-			return cli.Failf("`balsa profile list` shows the profiles", "remove profile %s: %w", name, err)
+		if profiles[i], err = connect.ProfileToChange(path); errors.Is(err, fs.ErrNotExist) {
+			return cli.Failf("`balsa profile list` shows the profiles", "there is no profile %s (%s)", name, path)
+		} else if err != nil {
+			return err
 		}
-		_ = os.Remove(connect.CAFile(path)) // written only for some clients
-		fmt.Fprintf(std.Out, "removed profile %s\n", name)
+	}
+	for i, p := range profiles {
+		if err := p.Remove(); err != nil && !errors.Is(err, fs.ErrNotExist) { // it may be named twice
+			return cli.Failf("", "remove profile %s: %w", c.Names[i], err)
+		}
+		fmt.Fprintf(std.Out, "removed profile %s\n", c.Names[i])
 	}
 	return nil
 }

@@ -5,11 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/server/clusterca"
 )
 
 func TestProfileHoldsWhatCommandsNeed(t *testing.T) {
@@ -98,4 +100,53 @@ func TestProfileThatCannotBeUsed(t *testing.T) {
 			t.Errorf("%q: exit code %d, %s", test.text, code, stderr)
 		}
 	}
+}
+
+func TestProfileRemoveRemovesOnlyProfiles(t *testing.T) {
+	withProfiles(t)
+	profile := writeFile(t, "work.yaml", "brokers: [a:1]\n")
+	for name, text := range map[string]string{
+		"balsa.yaml": "data-dir: /var/lib/balsa\n", "archive.key": "AGE-SECRET-KEY-1\n",
+		"secret.yaml": "password: x\n", "notes.yaml": "# only a comment\n",
+	} {
+		file := writeFile(t, name, text)
+		try(t, "", "profile", "remove", profile, file).exits(cli.ExitUsage, "is not a profile")
+		if !cli.FileExists(file) || !cli.FileExists(profile) {
+			t.Fatalf("%s: a file is gone", name)
+		}
+	}
+	beside := strings.TrimSuffix(profile, ".yaml") + "-ca.pem"
+	if err := os.WriteFile(beside, []byte("somebody's key"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	try(t, "", "profile", "remove", profile).exits(cli.ExitOK)
+	if cli.FileExists(profile) || !cli.FileExists(beside) {
+		t.Error("want the profile gone, and the file beside it kept")
+	}
+}
+
+// Two clusters have had one address. Commands take the profile of the one that answers, and a save
+// does not replace the other's password.
+func TestProfilesOfTwoClustersAtOneAddress(t *testing.T) {
+	dir := withProfiles(t)
+	pair, ca := signedBy(t, nil)
+	k := newKafka(t, kfake.TLS(serverTLS(pair)), kfake.EnableSASL(),
+		kfake.Superuser(connect.SCRAM256, "admin", "s3cret"))
+	t.Setenv("BALSA_PASSWORD", "s3cret")
+	k.must("", "profile", "save", "second", "--as", "admin", "--ca-file", ca)
+	authority, err := clusterca.New(time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := &connect.Profile{
+		Path: filepath.Join(dir, "default.yaml"), Brokers: strings.Split(k.brokers, ","),
+		User: "admin", Password: "only-copy", CA: string(authority.Certificate()),
+	}
+	if err := first.Write(); err != nil {
+		t.Fatal(err)
+	}
+	k.try("", "profile", "save", "--as", "admin", "--ca-file", ca).exits(cli.ExitFailed, "of another cluster")
+	t.Setenv("BALSA_PASSWORD", "")
+	k.must("", "topic", "list")
+	try(t, "", "topic", "list").exits(cli.ExitOK)
 }

@@ -78,18 +78,19 @@ func (n *newCluster) awaitAdmin(ctx context.Context) bool {
 
 // introduce writes the profile of the first user, so that commands on this machine work at once.
 func (n *newCluster) introduce(brokers []string) {
-	name, err := n.saveProfile(brokers)
+	p, err := n.saveProfile(brokers)
 	if err != nil {
 		n.logger.Warn("cannot save a profile for the first user", "user", server.Admin, "password-file", server.AdminPasswordFile(n.cfg.DataDir), "err", err)
 		return
 	}
+	name := p.Name
 	if !greets(n.out, n.cfg) {
 		n.logger.Info("commands on this machine connect as the first user", "user", server.Admin, "profile", name)
 		return
 	}
 	flag := ""
-	if name != connect.DefaultProfile {
-		flag = " -b " + brokers[0]
+	if used, _ := connect.FindProfile(os.Getenv("BALSA_PROFILE"), nil); used == nil || used.Path != p.Path {
+		flag = " " + safetext.Flag("--profile", name)
 	}
 	fmt.Fprintf(n.out, "\nCommands on this machine connect as the first user of this cluster, %s (profile %s;\n"+
 		"`--profile none` ignores it, and `balsa profile remove` deletes it). Try:\n"+
@@ -97,53 +98,70 @@ func (n *newCluster) introduce(brokers []string) {
 		"  echo hello | balsa produce greetings --as alice%s\n  balsa client-config java --as alice%s\n\n", server.Admin, name, flag, flag, flag, flag)
 }
 
-// saveProfile moves the password of the first user from the data directory to a profile. That
-// replaces the profile of an earlier cluster with the same addresses.
-func (n *newCluster) saveProfile(brokers []string) (name string, err error) {
+// saveProfile moves the password of the first user from the data directory to a profile. It changes
+// no profile of another cluster.
+func (n *newCluster) saveProfile(brokers []string) (*connect.Profile, error) {
 	file := server.AdminPasswordFile(n.cfg.DataDir)
 	password, err := connect.ReadPassword(file)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	p := &connect.Profile{Brokers: brokers, User: server.Admin, Password: password}
+	var ca []byte
 	if l := loginListener(&n.cfg); l.TLS() {
-		ca, err := os.ReadFile(clusterca.In(n.cfg.DataDir).CAFile())
-		if err != nil {
-			return "", err
+		if ca, err = os.ReadFile(clusterca.In(n.cfg.DataDir).CAFile()); err != nil {
+			return nil, err
 		}
-		p.CA = string(ca)
 	}
-	if p.Path, p.Name, err = placeOfProfile(brokers); err != nil {
-		return "", err
+	// Only a CA that the cluster has made proves that a profile is its own.
+	unique := len(ca) > 0 && !hasSecret(authorityVariable)
+	p, err := profileFor(brokers, func(p *connect.Profile) bool {
+		return p.CA == string(ca) && (unique || p.Has(brokers))
+	})
+	if err != nil {
+		return nil, err
 	}
-	if old, err := connect.ReadProfile(p.Path); err == nil && p.CA != "" && old.CA == p.CA { // of this cluster
-		old.Brokers = brokers
-		old.SetPassword(server.Admin, password)
-		p = old
+	if old := p.PasswordOf(server.Admin); !unique && old != "" && old != password {
+		kept, err := p.KeepCopy()
+		if err != nil {
+			return nil, err
+		}
+		n.logger.Info("the profile gets a new password; a copy has the old one", "profile", p.Name, "copy", kept)
 	}
+	p.Brokers, p.CA = brokers, string(ca)
+	p.SetPassword(server.Admin, password)
 	if err := p.Write(); err != nil {
-		return "", err
+		return nil, err
 	}
-	return p.Name, os.Remove(file)
+	return p, os.Remove(file)
 }
 
-// placeOfProfile returns the file and the name of the profile for a new cluster.
-func placeOfProfile(brokers []string) (path, name string, err error) {
-	if name = os.Getenv("BALSA_PROFILE"); name == "" {
-		saved, err := connect.ListProfiles()
+// profileFor returns the saved profile that is the cluster's own, or else a new one with an unused name.
+func profileFor(brokers []string, isOwn func(*connect.Profile) bool) (*connect.Profile, error) {
+	saved, err := connect.ListProfiles()
+	if name := os.Getenv("BALSA_PROFILE"); name != "" {
+		path, err := connect.ProfilePath(name)
 		if err != nil {
-			return "", "", err
+			return nil, err
 		}
-		if i := slices.IndexFunc(saved, func(p *connect.Profile) bool { return p.Has(brokers) }); i >= 0 {
-			return saved[i].Path, saved[i].Name, nil
+		if !cli.FileExists(path) {
+			return connect.NewProfile(path), nil
 		}
-		name = connect.DefaultProfile
-		if slices.ContainsFunc(saved, func(p *connect.Profile) bool { return p.Name == connect.DefaultProfile }) {
-			name = strings.NewReplacer(":", "-", "[", "", "]", "").Replace(brokers[0])
+		if p, err := connect.ProfileToChange(path); err == nil && isOwn(p) {
+			return p, nil
 		}
 	}
-	path, err = connect.ProfilePath(name)
-	return path, name, err
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(saved, isOwn); i >= 0 {
+		return saved[i], nil
+	}
+	name := connect.DefaultProfile
+	if slices.ContainsFunc(saved, func(p *connect.Profile) bool { return p.Name == connect.DefaultProfile }) {
+		name = strings.NewReplacer(":", "-", "[", "", "]", "").Replace(brokers[0])
+	}
+	path, err := connect.ProfilePath(name)
+	return connect.NewProfile(connect.UnusedProfilePath(path)), err
 }
 
 // loginListener returns the listener for the first user: one with SASL, if possible with TLS.

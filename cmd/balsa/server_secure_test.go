@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"log/slog"
 	"os"
@@ -45,7 +46,8 @@ func TestFirstUserGetsAProfile(t *testing.T) {
 		name, brokers, profile string
 	}{
 		{"first cluster", "localhost:9092", "default"},
-		{"the same address: the cluster was made anew", "127.0.0.1:9092", "default"},
+		{"the same address: the cluster was made anew", "127.0.0.1:9092", "127.0.0.1-9092"},
+		{"and once more", "127.0.0.1:9092", "127.0.0.1-9092-2"},
 		{"another cluster", "10.0.0.1:9092", "10.0.0.1-9092"},
 	} {
 		cfg := beginCluster(t)
@@ -69,6 +71,30 @@ func TestFirstUserGetsAProfile(t *testing.T) {
 	begun(beginCluster(t), io.Discard, logger).introduce([]string{"localhost:9092"})
 	if _, err := os.Stat(os.Getenv("BALSA_PROFILE")); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestServerReplacesNobodysProfile(t *testing.T) {
+	const other = "brokers: [localhost:9092]\nuser: admin\npassword: only-copy\nca: another\n"
+	for _, c := range []struct{ variable, file, text string }{
+		{"work", "work.yaml", other},
+		{"", "default.yaml", other},
+		{"DIR/settings", "settings", "data-dir: /var/lib/balsa\n"},
+	} {
+		dir := withProfiles(t)
+		t.Setenv("BALSA_PROFILE", strings.Replace(c.variable, "DIR", dir, 1))
+		file := filepath.Join(dir, c.file)
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(file, []byte(c.text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		begun(beginCluster(t), io.Discard, slog.New(slog.DiscardHandler)).introduce([]string{"localhost:9092"})
+		if text, _ := os.ReadFile(file); string(text) != c.text {
+			t.Errorf("%+v: the file has become %s", c, text)
+		}
+		saved, _ := connect.ListProfiles()
+		if !slices.ContainsFunc(saved, func(p *connect.Profile) bool { return p.Password == "s3cret" }) {
+			t.Errorf("%+v: no profile has the new password", c)
+		}
 	}
 }
 

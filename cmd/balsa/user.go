@@ -215,6 +215,12 @@ func remember(c *connect.Connection, user, password string, add bool) error {
 	if !add && p.PasswordOf(user) == "" {
 		return nil
 	}
+	// With --profile and --brokers, the command may have changed the user of another cluster.
+	if p.PasswordOf(user) != "" && len(c.Brokers) > 0 && len(p.Brokers) > 0 && !p.Has(c.Brokers) {
+		if _, err := p.KeepCopy(); err != nil {
+			return err
+		}
+	}
 	p.SetPassword(user, password)
 	return p.Write()
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -175,8 +174,7 @@ func (c *userCreateKeyCmd) printEndpoint(ctx context.Context, std *cli.Streams, 
 	if encrypted != nil {
 		scheme = "https"
 		if caFile == "" && p.CA != "" {
-			caFile = connect.CAFile(p.Path)
-			if err := os.WriteFile(caFile, []byte(p.CA), 0o644); err != nil { //nolint:gosec // a certificate is no secret
+			if caFile, err = p.WriteCA(); err != nil {
 				return err
 			}
 		}

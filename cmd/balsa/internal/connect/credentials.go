@@ -61,6 +61,9 @@ func (c *Connection) ProfileInUse() (p *Profile, err error) {
 		c.inUse, err = ReadProperties(cli.WithHome(c.CommandConfig))
 	default:
 		c.inUse, err = FindProfile(cli.WithHome(c.Profile), c.Brokers)
+		if c.inUse != nil && c.Profile == "" {
+			c.inUse = c.profileOfServer(c.inUse)
+		}
 	}
 	return c.inUse, err
 }

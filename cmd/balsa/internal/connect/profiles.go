@@ -1,6 +1,8 @@
 package connect
 
 import (
+	"bytes"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -54,12 +56,22 @@ const (
 	suffix    = ".yaml"
 )
 
+// NewProfile returns an empty profile for a file.
+func NewProfile(path string) *Profile { return &Profile{Path: path, Name: nameOf(path)} }
+
+func nameOf(path string) string { return strings.TrimSuffix(filepath.Base(path), suffix) }
+
 // PasswordOf returns the password of a user, or an empty string.
 func (p *Profile) PasswordOf(user string) string {
 	if user == p.User && p.Password != "" {
 		return p.Password
 	}
 	return p.OtherUsers[user]
+}
+
+// HasPasswords reports whether the profile holds a secret.
+func (p *Profile) HasPasswords() bool {
+	return p.Password+p.Registry.Password != "" || len(p.OtherUsers) > 0
 }
 
 // SetPassword stores the password of a user. Commands connect as the first user.
@@ -198,12 +210,20 @@ func ListProfiles() ([]*Profile, error) {
 	return profiles, nil
 }
 
-// ReadProfile reads one file.
+// ReadProfile reads one file. It refuses passwords that others can read.
 func ReadProfile(path string) (*Profile, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
 	}
+	p, err := parseProfile(path)
+	if err == nil && p.HasPasswords() && readableByOthers(info) {
+		return nil, cli.Usagef("chmod 600 "+safetext.Word(path), "others can read the passwords in profile %s", path)
+	}
+	return p, err
+}
+
+func parseProfile(path string) (*Profile, error) {
 	text, err := cli.ReadTextFile(path)
 	if err != nil {
 		return nil, cli.Usagef("", "profile: %w", err)
@@ -212,11 +232,56 @@ func ReadProfile(path string) (*Profile, error) {
 	if err := yaml.UnmarshalWithOptions(text, p, yaml.Strict()); err != nil && len(text) > 0 {
 		return nil, cli.Usagef("`balsa profile save` writes one", "profile %s, %w", path, cli.YAMLProblem(err))
 	}
-	p.Path, p.Name = path, strings.TrimSuffix(filepath.Base(path), suffix)
-	if secret := p.Password+p.Registry.Password != "" || len(p.OtherUsers) > 0; secret && readableByOthers(info) {
-		return nil, cli.Usagef("chmod 600 "+safetext.Word(path), "others can read the passwords in profile %s", path)
-	}
+	p.Path, p.Name = path, nameOf(path)
 	return p, nil
+}
+
+// ProfileToChange reads a profile that is about to be replaced or deleted. Other files can parse as
+// a profile too. So outside the directory of profiles, a file must name brokers or be empty.
+func ProfileToChange(path string) (*Profile, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if info.Mode().IsRegular() {
+		dir, _ := profileDir()
+		listed := filepath.Dir(path) == dir && strings.HasSuffix(path, suffix)
+		if p, err := parseProfile(path); err == nil && (listed || len(p.Brokers) > 0 || info.Size() == 0) {
+			return p, nil
+		}
+	}
+	return nil, cli.Usagef("`balsa profile list` shows the profiles", "%s is not a profile, so it stays as it is", path)
+}
+
+// Remove deletes the profile, and the copy of its CA that a command may have written beside it.
+func (p *Profile) Remove() error {
+	if err := os.Remove(p.Path); err != nil {
+		return err
+	}
+	if file, exists := p.caFile(); exists {
+		return os.Remove(file)
+	}
+	return nil
+}
+
+// UnusedProfilePath returns path, or a numbered name beside it if that file exists.
+func UnusedProfilePath(path string) string {
+	return unusedPath(strings.TrimSuffix(path, suffix), suffix)
+}
+
+func unusedPath(stem, ending string) string {
+	path := stem + ending
+	for n := 2; cli.FileExists(path); n++ {
+		path = fmt.Sprintf("%s-%d%s", stem, n, ending)
+	}
+	return path
+}
+
+// KeepCopy copies the profile to a file beside it, which commands use only if --profile names it.
+func (p *Profile) KeepCopy() (path string, err error) {
+	copied := *p
+	copied.Path = unusedPath(p.Path+".old", "")
+	return copied.Path, copied.Write()
 }
 
 // readableByOthers reports whether other users of this machine can read or change a file. Windows
@@ -251,5 +316,35 @@ func writePrivate(path string, text []byte) error {
 	})
 }
 
-// CAFile returns the file beside a profile for clients that want the CA in a file.
-func CAFile(profile string) string { return strings.TrimSuffix(profile, suffix) + "-ca.pem" }
+// WriteCA writes the certificates of the CA beside the profile, for clients that want them in a file.
+// It replaces no other file.
+func (p *Profile) WriteCA() (file string, err error) {
+	file, exists := p.caFile()
+	if exists {
+		return file, nil
+	}
+	return file, os.WriteFile(file, p.certificates(), 0o644) //nolint:gosec // a certificate is no secret
+}
+
+// caFile returns the file that has the profile's CA, or else an unused name for it.
+func (p *Profile) caFile() (file string, exists bool) {
+	stem := strings.TrimSuffix(p.Path, suffix) + "-ca"
+	file = stem + ".pem"
+	for n := 2; cli.FileExists(file); n++ {
+		if text, err := os.ReadFile(file); err == nil && p.CA != "" && bytes.Equal(text, p.certificates()) {
+			return file, true
+		}
+		file = fmt.Sprintf("%s-%d.pem", stem, n)
+	}
+	return file, false
+}
+
+// certificates returns the CA without any key or text that its file had.
+func (p *Profile) certificates() (text []byte) {
+	for block, rest := pem.Decode([]byte(p.CA)); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			text = append(text, pem.EncodeToMemory(&pem.Block{Type: block.Type, Bytes: block.Bytes})...)
+		}
+	}
+	return text
+}
