@@ -19,16 +19,12 @@ func (s *Server) Led() []replica.Leader { return s.manager.Leaders() }
 
 // openArchive prepares the archive, if the settings name one.
 func (s *Server) openArchive() (err error) {
-	notice, err := checkArchivePlace(s.platform, &s.config)
-	if err != nil {
+	if err := checkArchivePlace(s.platform, &s.config); err != nil {
 		return err
-	}
-	if notice != "" {
-		s.logger.Warn("the archive is in an unsafe place", "reason", notice)
 	}
 	s.archive, err = archiver.Open(archiver.Config{
 		Settings: &s.config, Platform: s.platform, Machine: s.machine, Resolver: s.resolver, Logger: s.logger,
-		Joining: s.identity.Joining(), Notice: notice, Budget: s.storage.budget,
+		Joining: s.identity.Joining(), Budget: s.storage.budget,
 		Replicas: s.ledReplicas,
 	})
 	if cache := s.archive.Cache(); cache != nil {

@@ -46,7 +46,7 @@ func RestoreOn(ctx context.Context, p platform.Platform, c config.Config, q *bac
 	if !q.IgnoreSpace {
 		at.DiskUsage = p.DiskUsage
 	}
-	if _, err := checkArchivePlace(p, &c); err != nil {
+	if err := checkArchivePlace(p, &c); err != nil {
 		return nil, "", err
 	}
 	if c.ArchiveLocation != "" {

@@ -49,7 +49,6 @@ type Config struct {
 	Logger   *slog.Logger
 	// Joining says that the data directory is new, and its node joins a cluster.
 	Joining bool
-	Notice  string // about the archive's place, for Status; may be empty
 }
 
 // Cluster is the running node, for Run. All fields are required.

@@ -52,9 +52,6 @@ func (a *Archiver) Status() Status {
 	for _, freeze := range a.freezes() {
 		s.FrozenUntil, s.MovedFrom = time.UnixMilli(freeze.Until), cmp.Or(s.MovedFrom, freeze.MovedFrom)
 	}
-	if a.Notice != "" {
-		s.Notices = append(s.Notices, a.Notice)
-	}
 	if began := a.acquiring.Load(); began != nil && time.Since(*began) > quickLease && s.Lease.Copy == "" {
 		s.Notices = append(s.Notices, fmt.Sprintf("node %d writes nothing to the archive yet: "+
 			"it first makes sure that it is no copy of another", a.Settings.NodeID))
