@@ -2,12 +2,16 @@ package queuecmd
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/signal"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -29,7 +33,7 @@ type receiveCmd struct {
 	Max        *int        `short:"n" placeholder:"N" help:"Receive up to N messages (default 1; with --exec without limit)."`
 	Wait       *cli.Period `short:"w" placeholder:"DURATION" help:"Wait that long for the first message (default 20s; with --exec, end when none comes for that long)."`
 	Visibility cli.Period  `placeholder:"DURATION" help:"Hide the messages from others for that long (default: as the queue was created)."`
-	Ack        bool        `help:"Acknowledge the messages once they are printed."`
+	Ack        bool        `help:"Acknowledge the messages once they are printed, and read if the output is a pipe."`
 	Format     string      `short:"f" placeholder:"FORMAT" unbounded:"" help:"How to print a message, see above (default: a table)."`
 	Output     string      `short:"o" enum:"table,json" default:"table" help:"table, or json: one object per line."`
 	Exec       string      `short:"x" placeholder:"COMMAND" unbounded:"" help:"Run a shell command for each message, see above."`
@@ -93,6 +97,9 @@ func (c *receiveCmd) Run(ctx context.Context, std *cli.Streams, command *kong.Co
 	messages, err := c.receive(ctx, member)
 	if err != nil {
 		return c.explainNothing(ctx, q, member, err)
+	}
+	if pipe := cli.PipeOf(std.Out); pipe != nil && c.Ack {
+		return c.handOver(ctx, member, pipe, print, messages)
 	}
 	if err := print(std.Out, messages); err != nil {
 		return fmt.Errorf("write output: %w", err)
@@ -170,13 +177,56 @@ func (c *receiveCmd) explainNothing(ctx context.Context, q *queueClient, member 
 	return nothing
 }
 
-func (c *receiveCmd) acknowledge(ctx context.Context, member *queue.Member, messages []queue.Message) error {
-	var receipts []queue.Receipt
+// handOver prints messages into a pipe, and acknowledges those that its reader takes. It gives the
+// others back, without counting their delivery.
+func (c *receiveCmd) handOver(
+	ctx context.Context, member *queue.Member, pipe *cli.Pipe, print messagePrinter, messages []queue.Message,
+) error {
+	// SIGPIPE would end the process before it has settled the messages.
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	defer signal.Stop(brokenPipe)
+	step := 1
+	if c.Format == "" && c.Output != "json" { // a table is printed whole
+		step = len(messages)
+	}
+	var failed, lost error
+	taken, acknowledged, last := 0, 0, time.Now()
+	for taken < len(messages) && lost == nil {
+		if lost = print(pipe.Guarded(), messages[taken:taken+step]); lost == nil {
+			lost = pipe.Drain(ctx, func(int64) {})
+		}
+		if lost == nil {
+			taken += step
+		}
+		// A slow reader must not let the locks of the messages end that it has taken.
+		if lost != nil || taken == len(messages) || time.Since(last) > acknowledgeInterval {
+			failed = cmp.Or(failed, c.acknowledge(ctx, member, messages[acknowledged:taken]))
+			acknowledged, last = taken, time.Now()
+		}
+	}
+	if lost == nil {
+		return failed
+	}
+	member.Settle(context.WithoutCancel(ctx), queue.Return, 0, receiptsOf(messages[taken:])...) // or their locks end
+	if errors.Is(lost, syscall.EPIPE) {
+		return cmp.Or(failed, error(&cli.Error{Err: lost, Code: cli.ExitReaderGone}))
+	}
+	return cmp.Or(failed, fmt.Errorf("write output: %w", lost))
+}
+
+const acknowledgeInterval = 100 * time.Millisecond
+
+func receiptsOf(messages []queue.Message) (receipts []queue.Receipt) {
 	for _, message := range messages {
 		receipts = append(receipts, message.Receipt)
 	}
+	return receipts
+}
+
+func (c *receiveCmd) acknowledge(ctx context.Context, member *queue.Member, messages []queue.Message) error {
 	// An interrupt must not prevent this, because the messages are printed already.
-	failed := member.Settle(context.WithoutCancel(ctx), queue.Accept, 0, receipts...)
+	failed := member.Settle(context.WithoutCancel(ctx), queue.Accept, 0, receiptsOf(messages)...)
 	for _, err := range failed {
 		return cli.Failf("they are delivered again", "%s not acknowledged: %w",
 			human.Plural(int64(len(failed)), "message"), err)

@@ -33,8 +33,9 @@ type ConsumeCmd struct {
 	Exit           bool     `short:"e" help:"End when everything that was there at the start is printed, same as --no-follow."`
 	Format         string   `short:"f" placeholder:"FORMAT" unbounded:"" help:"How to print a record, see above (default '%v\\n')."`
 	Output         string   `short:"o" enum:"text,json" default:"text" help:"text, or json: one object per line."`
-	Committed      bool     `help:"Only records of committed transactions (isolation level read_committed)."`
-	IsolationLevel string   `hidden:"" enum:"read_committed,read_uncommitted" default:"read_uncommitted"` // Kafka's --committed
+	Committed      bool     `xor:"isolation" help:"Leave out the records of aborted and open transactions (the default)."`
+	Uncommitted    bool     `xor:"isolation" help:"Also print the records of aborted and open transactions (read_uncommitted)."`
+	IsolationLevel string   `hidden:"" enum:"read_committed,read_uncommitted" default:"read_committed"` // Kafka's flag
 
 	interval    time.Duration // for tests; 0: connect.PartitionsInterval
 	IdleTimeout time.Duration `kong:"-"` // see consumeLoop
@@ -56,7 +57,7 @@ milliseconds, %V or %S and %K the length of value and key, %% a percent sign, an
 
 With a schema registry, keys and values that have a schema are printed as JSON.
 
-A group commits a record after it is written to the output. If the reader of a pipe dies, the records in the pipe are lost.
+A group commits a record when it is written to the file or terminal, or when the reader of the pipe has read it.
 
 Examples:
   balsa consume orders --from start --exit
@@ -95,8 +96,8 @@ func (c *ConsumeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	defer stop(nil)
 	c.Stalled = warnOfStall(std)
 	follow := c.Follow && !c.Exit
-	if follow {
-		go watchReader(ctx, std.Out, stop)
+	if pipe := cli.PipeOf(std.Out); follow && pipe != nil {
+		go pipe.Watch(ctx, stop)
 	}
 	switch err := c.Read(ctx, cli.Verbatim(std.Out), print, from, follow); {
 	case errors.Is(err, syscall.EPIPE) && errors.Is(err, errOutput), err != nil && errors.Is(context.Cause(ctx), syscall.EPIPE):
@@ -136,8 +137,11 @@ func (c *ConsumeCmd) Read(ctx context.Context, out io.Writer, print Printer, fro
 		}
 	}
 	loop := consumeLoop{
-		client: client, out: out, print: print, progress: progress, group: c.Group != "",
+		client: client, out: out, print: print, progress: progress, group: c.Group != "", batch: maxBatch,
 		left: cmp.Or(c.Max, -1), follow: follow, idleTimeout: c.IdleTimeout, outage: c.newOutage(client, progress),
+	}
+	if pipe := cli.PipeOf(out); loop.group && pipe != nil {
+		loop.out, loop.pipe, loop.batch = pipe, pipe, 1
 	}
 	loop.stalls = stalls{client: client, cluster: c.Operator(client), progress: progress, from: from, warn: c.Stalled, before: progress.positions()}
 	err = loop.run(ctx)
@@ -160,16 +164,14 @@ func (c *ConsumeCmd) connect(
 		return nil, err
 	}
 	options = append(options, kgo.ConsumeResetOffset(from.offset()))
-	isolation := operator.Uncommitted
-	if c.Committed || c.IsolationLevel == "read_committed" {
+	if c.isolation() == operator.Committed {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-		isolation = operator.Committed
 	}
 	if !follow {
 		// The end is fixed now; a producer that is faster than this reader must not keep it from
 		// ending. Control records are kept because the last offset of a partition may be a
 		// transaction marker.
-		if progress.ends, err = endOffsets(limited, cluster, isolation, topics); err != nil {
+		if progress.ends, err = endOffsets(limited, cluster, c.isolation(), topics); err != nil {
 			return nil, fmt.Errorf("find the end of %v: %w", c.Topics, err)
 		}
 		// A search for gaps waits behind a fetch.
@@ -204,8 +206,15 @@ func (c *ConsumeCmd) connect(
 	return client, err
 }
 
+func (c *ConsumeCmd) isolation() operator.Isolation {
+	if !c.Committed && (c.Uncommitted || c.IsolationLevel == "read_uncommitted") {
+		return operator.Uncommitted
+	}
+	return operator.Committed
+}
+
 // groupOptions make the client commit exactly the printed records: a record is marked for commit
-// after it is written, and a rebalance waits until all polled records are marked.
+// after it is taken, and a rebalance waits until all polled records are marked.
 func (c *ConsumeCmd) groupOptions(progress *readProgress) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ConsumerGroup(c.Group),
@@ -268,7 +277,7 @@ func (c *ConsumeCmd) startOffsets(
 			}
 		}
 	}
-	extents, err := cluster.Extents(ctx, operator.Uncommitted, topics...)
+	extents, err := cluster.Extents(ctx, c.isolation(), topics...)
 	if err != nil {
 		return nil, err
 	}

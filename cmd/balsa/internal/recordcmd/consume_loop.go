@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -31,13 +32,28 @@ type consumeLoop struct {
 	left        int64         // records still to print; negative: no limit
 	idleTimeout time.Duration // the longest wait for a record before the end; 0: no limit
 
-	chunk     bytes.Buffer  // printed, and not written yet
-	unwritten []*kgo.Record // of a group: the records of chunk
+	batch int       // the most records of one poll
+	pipe  *cli.Pipe // out, if it is a pipe and a group reads; otherwise nil
+
+	chunk    bytes.Buffer // printed, and not written yet
+	written  int64        // bytes
+	unmarked []printed    // of a group: the records of chunk, and those that wait in the pipe
 }
 
-// chunkSize is the number of bytes that are written at once. If a write fails, the next member of the
-// group gets all records of that chunk again.
-const chunkSize = 32 << 10
+// printed is a record with the end of its bytes in the output.
+type printed struct {
+	record *kgo.Record
+	end    int64
+}
+
+const (
+	// chunkSize is the number of bytes that are written at once. If a write fails, the next member of the
+	// group gets all records of that chunk again.
+	chunkSize = 32 << 10
+	maxBatch  = 10_000
+	// batchTime is how long the reader of a pipe should need for one poll, because a rebalance waits for it.
+	batchTime = time.Second
+)
 
 // errOutput marks an error of the output, as opposed to one of a connection.
 var errOutput = errors.New("write output")
@@ -55,7 +71,7 @@ func (l *consumeLoop) run(ctx context.Context) error {
 		if l.left == 0 {
 			return nil
 		}
-		batch := 10_000
+		batch := l.batch
 		if l.left > 0 {
 			batch = int(min(l.left, int64(batch)))
 		}
@@ -63,6 +79,9 @@ func (l *consumeLoop) run(ctx context.Context) error {
 		fetches := l.poll(ctx, batch)
 		took := time.Since(began)
 		err := l.handle(ctx, fetches)
+		if l.pipe != nil {
+			err = cmp.Or(err, l.drain(ctx, fetches.NumRecords(), began.Add(took)))
+		}
 		if l.group {
 			l.client.AllowRebalance()
 		}
@@ -146,26 +165,58 @@ func (l *consumeLoop) handle(ctx context.Context, fetches kgo.Fetches) error {
 
 // add prints a record into the chunk. A transaction marker is not printed, but committed.
 func (l *consumeLoop) add(record *kgo.Record) error {
+	if !record.Attrs.IsControl() {
+		if l.left > 0 {
+			l.left--
+		}
+		if err := l.print(&l.chunk, record); err != nil {
+			return err
+		}
+	}
 	if l.group {
-		l.unwritten = append(l.unwritten, record)
+		l.unmarked = append(l.unmarked, printed{record, l.written + int64(l.chunk.Len())})
 	}
-	if record.Attrs.IsControl() {
-		return nil
-	}
-	if l.left > 0 {
-		l.left--
-	}
-	return l.print(&l.chunk, record)
+	return nil
 }
 
 // write writes the chunk. Only then may the group commit its records.
 func (l *consumeLoop) write() error {
-	if _, err := l.chunk.WriteTo(l.out); err != nil {
+	n, err := l.chunk.WriteTo(l.out)
+	if err != nil {
 		return fmt.Errorf("%w: %w", errOutput, err)
 	}
-	if l.group {
-		l.client.MarkCommitRecords(l.unwritten...)
-		l.unwritten = l.unwritten[:0]
+	if l.written += n; l.pipe != nil {
+		l.mark(l.pipe.Taken())
+	} else {
+		l.mark(l.written)
+	}
+	return nil
+}
+
+// mark lets the group commit the records within the first bytes of the output.
+func (l *consumeLoop) mark(bytes int64) {
+	var taken []*kgo.Record
+	for len(l.unmarked) > 0 && l.unmarked[0].end <= bytes {
+		taken, l.unmarked = append(taken, l.unmarked[0].record), l.unmarked[1:]
+	}
+	if len(taken) > 0 {
+		l.client.MarkCommitRecords(taken...)
+	}
+}
+
+// drain waits until the pipe's reader has taken the records of a poll that ended at a time. The polls
+// begin with one record, and grow while the reader keeps up. So a slow reader does not hold up a
+// rebalance, and one that buffers its input holds few records when it fails.
+func (l *consumeLoop) drain(ctx context.Context, records int, polled time.Time) error {
+	switch err := l.pipe.Drain(ctx, l.mark); {
+	case errors.Is(err, syscall.EPIPE):
+		return fmt.Errorf("%w: %w", errOutput, err)
+	case err != nil:
+		return err
+	case time.Since(polled) > batchTime:
+		l.batch = max(records/2, 1)
+	case records == l.batch:
+		l.batch = min(2*l.batch, maxBatch)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package recordcmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -28,7 +29,7 @@ type ExportCmd struct {
 // Help is shown below the flags.
 func (c *ExportCmd) Help() string {
 	return `The file has the topic's configs, and the records that it had at the start, except those of aborted or open transactions.
-Producers may go on meanwhile. An existing file is replaced only when the new one is complete.
+Producers may go on meanwhile. An earlier export is replaced when the new one is complete; any other file is refused.
 
 Example:
   balsa topic export people people.jsonl.zst
@@ -126,7 +127,7 @@ func readTopic(
 		defer cli.ShowProgress(ctx, std.Err, func() string { return human.Plural(read.Load(), "record") + " read" })()
 	}
 	reader := ConsumeCmd{
-		Connection: *c, Topics: []string{topic}, Committed: true,
+		Connection: *c, Topics: []string{topic},
 		IdleTimeout: c.Timeout + copyTimeout, Stalled: warnOfStall(std),
 	}
 	return reader.Read(ctx, out, func(w io.Writer, record *kgo.Record) error {
@@ -155,5 +156,26 @@ func writeWhole(name string, stdout io.Writer, write func(io.Writer) error) erro
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
 	}
+	if !mayReplace(name) {
+		return cli.Usagef("name another file, or delete this one first", "%s exists, and is no export of a topic", name)
+	}
 	return cli.ReplaceFile(name, write)
 }
+
+// mayReplace reports whether a file is missing, empty or an earlier export.
+func mayReplace(name string) bool {
+	if info, err := os.Stat(name); err != nil || info.Size() == 0 {
+		return true
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	text, err := decompressing(file)
+	var head fileHead
+	return err == nil && json.NewDecoder(io.LimitReader(text, maxHeadBytes)).Decode(&head) == nil && head.Version > 0
+}
+
+// maxHeadBytes bounds the search for the first line of an export.
+const maxHeadBytes = 16 << 20
