@@ -28,8 +28,10 @@ type partEncoder struct {
 	chosen   bool             // a flag names the Protobuf message
 	disabled bool             // by --schema-registry none
 
-	warned      map[string]bool
-	warnedPlain bool
+	recordSubjects func() []string // the topic's subjects named TOPIC-RECORD that no flag has chosen
+
+	warned       map[string]bool
+	checkedPlain bool
 }
 
 // warnf prints each warning once.
@@ -50,7 +52,7 @@ func (e *partEncoder) encode(record *kgo.Record, was partEncoding, source string
 	case was.Schema != nil:
 		return e.encodeCopy(record, was)
 	case e.latest == nil:
-		e.warnPlain(record.Key)
+		return e.checkPlain(record.Key)
 	case e.part == schemas.Key && source == e.topic && !e.named && !e.chosen: // other bytes would be another key
 		e.warnf("keys that were read from %s without a schema keep their bytes; `--key-subject %s` encodes them",
 			e.topic, e.subject)
@@ -64,22 +66,27 @@ func (e *partEncoder) encode(record *kgo.Record, was partEncoding, source string
 	return nil
 }
 
-// warnPlain says once that a part is sent without a schema. With a registry that the user has named,
-// values always get the warning: nothing connects a subject that is named RECORD with its topics. Plain keys
-// are common.
-func (e *partEncoder) warnPlain(key []byte) {
-	if e.session == nil || e.warnedPlain || e.part == schemas.Key && !bytes.HasPrefix(key, []byte("{")) {
-		return
+var errPlainValues = errors.New("the values have no schema")
+
+// checkPlain refuses values without a schema if the topic has subjects named TOPIC-RECORD. A key only
+// gets a warning, and only if it looks like JSON, because plain keys are common beside such values.
+// With a registry that the user has named, values always get a warning: nothing connects a subject that is
+// named RECORD with its topics.
+func (e *partEncoder) checkPlain(key []byte) error {
+	if e.session == nil || e.checkedPlain || e.part == schemas.Key && !bytes.HasPrefix(key, []byte("{")) {
+		return nil
 	}
-	e.warnedPlain = true
-	others, _ := e.session.RecordSubjects(e.ctx, e.topic) // they only add to the warning
-	switch {
+	switch others := e.recordSubjects(); {
+	case len(others) > 0 && e.part == schemas.Value:
+		return fmt.Errorf("%w, but %s has the subjects %s", errPlainValues, e.topic, schemas.ListSubjects(others))
 	case len(others) > 0:
-		e.warnf("%[1]ss are sent without a schema, although %[2]s has the subjects %[3]s; "+
-			"choose one with --%[1]s-subject", e.part, e.topic, schemas.ListSubjects(others))
+		e.warnf("keys are sent without a schema, although %s has the subjects %s; choose one with --key-subject",
+			e.topic, schemas.ListSubjects(others))
 	case e.part == schemas.Value && !e.session.Builtin(): // there, most topics have no schema
 		e.warnf("the registry has no subject %s: values are sent as they are; --value-subject names another", e.subject)
 	}
+	e.checkedPlain = true
+	return nil
 }
 
 // encodeCopy encodes a part that was decoded with a schema. It keeps that schema if it is a version

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -23,6 +26,7 @@ type SchemaFlags struct {
 
 const (
 	registryHint   = "check the registry and --schema-registry, and try again"
+	plainHint      = "choose one with --value-subject, or send the bytes as they are with --schema-registry none"
 	noRegistryHint = "start the nodes with --registry-listen, or name another registry with --schema-registry"
 )
 
@@ -45,6 +49,7 @@ func (c *ProduceCmd) LoadSchemas(
 			ctx: context.WithoutCancel(ctx), std: std, session: session, topic: c.Topic, part: part,
 			subject: cmp.Or(subject, part.Subject(c.Topic)), named: subject != "", chosen: message != "",
 			disabled: flags.SchemaRegistry == connect.NoRegistry, warned: map[string]bool{},
+			recordSubjects: func() []string { return recordSubjects(ctx, session, client, c.Topic, flags.KeySubject) },
 		}
 		if subject == "" {
 			e.latest, err = session.Latest(ctx, c.Topic, part, message)
@@ -61,9 +66,27 @@ func (c *ProduceCmd) LoadSchemas(
 		return cli.Failf(c.lookupHint(ctx, session, err), "nothing was sent: %w", err)
 	}
 	if c.values.latest == nil && c.Input != inputJSON { // before the user types a record
-		c.values.warnPlain(nil)
+		if err := c.values.checkPlain(nil); err != nil {
+			return cli.Failf(plainHint, "nothing was sent: %w", err)
+		}
 	}
 	return nil
+}
+
+// recordSubjects returns the subjects named TOPIC-RECORD, except that of the keys and those of topics
+// with a longer name. A user who may not list subjects gets none.
+func recordSubjects(ctx context.Context, session *schemas.Session, client *kgo.Client, topic, ofKeys string) []string {
+	subjects, _ := session.RecordSubjects(ctx, topic)
+	if len(subjects) == 0 {
+		return nil
+	}
+	topics, _ := kadm.NewClient(client).ListTopics(ctx) // without them, all subjects count
+	names := topics.Names()
+	return slices.DeleteFunc(subjects, func(subject string) bool {
+		return subject == ofKeys || slices.ContainsFunc(names, func(other string) bool {
+			return len(other) > len(topic) && strings.HasPrefix(subject, other+"-")
+		})
+	})
 }
 
 func (c *ProduceCmd) lookupHint(ctx context.Context, session *schemas.Session, err error) string {
@@ -87,6 +110,8 @@ func (c *ProduceCmd) encode(number int, record *kgo.Record, from lineOrigin) err
 		return nil
 	case e.session == nil:
 		return cli.Failf("name the registry with --schema-registry", "line %d: %w", number, err)
+	case errors.Is(err, errPlainValues):
+		return cli.Failf(plainHint, "line %d: %w", number, err)
 	case errors.Is(err, schemas.ErrUnavailable):
 		return cli.Failf(registryHint, "line %d: %w", number, err)
 	}
