@@ -76,7 +76,7 @@ func followOrigin(ctx context.Context, at archiver.RestoreSite, c *config.Config
 	}
 	origin, err := lease.ReadOrigin(ctx, backup.RetryingOpened(at.Archive))
 	if origin != nil {
-		q.At = origin.Point
+		q.At, q.Exact = origin.Point, true
 	}
 	return origin != nil, err
 }
@@ -88,7 +88,7 @@ func restoreNode(
 	if err != nil {
 		return nil, "", err
 	}
-	node, err := archiver.PlanNodeRestore(ctx, at, plan, c, q.KeepExpired)
+	node, err := archiver.PlanNodeRestore(ctx, at, plan, c, q)
 	if err != nil {
 		return plan, "", err
 	}

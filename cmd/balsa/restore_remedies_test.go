@@ -225,24 +225,12 @@ func TestRemediesForExpiredRecords(t *testing.T) {
 		<-time.After(time.Until(expiry))
 		s.awaitBackup()
 
-		said, dir := s.node(at, cli.ExitOK)
-		check := time.Millisecond
-		if s.kind == "queue" {
-			_, dir = s.node(at+" "+take(s.T, said, `with (--keep-expired \S+),`), cli.ExitOK)
-		} else if take(s.T, said, `--log-retention-check (\S+),`) == "1d" {
-			check = 24 * time.Hour
-		}
-		settings := broker.Settings(func(c *config.Config) { c.RetentionCheck = check })
-		restored := newBalsa(s.T, broker.Dir(dir), settings)
-		if s.kind == "topic" {
-			restored.follow(said, "topic alter")
-		}
-		s.has(restored, s.name, "a")
+		said, _ := s.node(at, cli.ExitFailed)
+		_, dir := s.node(at+" "+take(s.T, said, `with (--keep-expired \S+)`), cli.ExitOK)
+		settings := broker.Settings(func(c *config.Config) { c.RetentionCheck = time.Millisecond })
+		s.has(newBalsa(s.T, broker.Dir(dir), settings), s.name, "a")
 
-		said = s.running("", cli.ExitOK)
-		s.awaitBackup()
-		s.follow(said, s.kind+" delete", "--yes")
-		s.running(take(s.T, said, `restore with (--at .*)`), cli.ExitOK)
+		s.running(take(s.T, s.running("", cli.ExitFailed), `with (--keep-expired \S+)`), cli.ExitOK)
 		s.has(s.kafka, s.name, "a")
 	})
 }

@@ -230,19 +230,25 @@ func TestRestoreQueueWhoseGroupWentFirst(t *testing.T) {
 	b.restore("--topics jobs", cli.ExitOK, "groups of jobs with their rules: jobs")
 }
 
-func TestRestoreWarnsOfRetention(t *testing.T) {
+func TestRestoreRefusesWhatRetentionWouldDelete(t *testing.T) {
 	b := newBackedUp(t, broker.Settings(func(c *config.Config) { c.RetentionCheck = time.Hour }))
-	b.do("topic create old -c retention.ms=1d", "queue create jobs")
+	b.do("topic create old -c retention.ms=1d", "queue create jobs",
+		"topic create large -p 1 -c retention.bytes=1 -c segment.bytes=1048576")
 	b.produce(&kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old", Timestamp: time.Now()})
+	b.must(strings.Repeat(strings.Repeat("x", 500_000)+"\n", 3), "produce", "large", "--compression", "none")
 	b.awaitBackup()
-	b.restore("--topics old --rename one", cli.ExitOK, "2 records of one will not stay", "offsets of consumer groups")
-	said := b.restore("--topics old --rename two --topic-config retention.ms=-1", cli.ExitOK)
-	if strings.Contains(said, "not stay") {
-		t.Error(said)
+	const old = "2 records of old (retention of 1 day)"
+	b.restore("--topics old --rename one", cli.ExitFailed, old, "--keep-expired old ")
+	b.restore("--topics large --rename one", cli.ExitFailed, "records of large (retention.bytes of")
+	b.restore("--topics old --rename one --drop-expired", cli.ExitOK, "offsets of consumer groups")
+	b.restore("--topics old --rename two --topic-config retention.ms=-1", cli.ExitOK)
+	for _, id := range []string{"1", "2", "3"} { // only one of them has the replica
+		node := "restore --peers 1@a:1,2@b:1,3@c:1 --node-id " + id + " --data-dir " + t.TempDir()
+		b.offline(node+" --topics old,jobs", cli.ExitFailed, old)
+		b.offline(node+" --topics old,large --keep-expired old", cli.ExitFailed, "--keep-expired old,large ")
+		b.offline(node+" --topics old,large,jobs --keep-expired large --drop-expired", cli.ExitOK,
+			"leaves out the dead-letter queue jobs.dead", "topic reassign NAME --replicas 3")
 	}
-	b.offline("restore --topics old,jobs --peers 1@a:1,2@b:1,3@c:1 --data-dir "+t.TempDir(), cli.ExitOK,
-		"2 records of topic old on this node will not stay", "leaves out the dead-letter queue jobs.dead",
-		"topic reassign NAME --replicas 3")
 }
 
 func TestRestoreKeepsTieredRecordsInTheArchive(t *testing.T) {

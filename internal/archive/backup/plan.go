@@ -17,7 +17,10 @@ import (
 
 // Plan names the objects that restore some topics at one point in time.
 type Plan struct {
-	Point  int64 // ms since 1970
+	Point int64 // ms since 1970
+	// Asked is the later point that Request.Plan would have taken, but for its partial transactions. It is
+	// at most Point if there is none.
+	Asked  int64
 	Image  *cluster.Image
 	Tiered []cluster.TopicID // see Version
 	Groups []*Group          // ordered by topic and partition

@@ -38,10 +38,15 @@ type Request struct {
 	Source *store.Opened
 	At     int64    // ms since 1970, or Latest
 	Topics []string // none: all
-	// KeepExpired names topics that come back with retention.ms=-1.
+	// KeepExpired names topics that come back without a retention.
 	KeepExpired []string
-	// Partial restores the remaining records if the backup has lost something.
+	// DropExpired restores the other topics even if their retention deletes records at once.
+	DropExpired bool
+	// Partial restores the remaining records if the backup has lost something, or if its last
+	// transactions are partial.
 	Partial bool
+	// Exact keeps the point even if its last transactions are partial.
+	Exact bool
 	// IgnoreSpace writes even if the disk seems too small. Its file system may compress.
 	IgnoreSpace bool
 	// Progress counts the bytes that were read or copied. It may be nil.
@@ -63,17 +68,22 @@ func (q *Request) Plan(ctx context.Context) (*Plan, error) {
 	if err == nil && q.At == Latest {
 		point, err = r.commonPoint(ctx, point)
 	}
-	if err != nil {
-		return nil, err
-	}
-	p, err := r.Plan(ctx, point, func(t *cluster.Topic) bool {
+	wanted := func(t *cluster.Topic) bool {
 		return t.Protected() || len(q.Topics) == 0 || slices.Contains(q.Topics, t.Name)
-	})
+	}
+	asked := point
+	if err == nil && !q.Partial && !q.Exact {
+		point, err = r.WholeTransactions(ctx, point, wanted)
+	}
+	var p *Plan
+	if err == nil {
+		p, err = r.Plan(ctx, point, wanted)
+	}
 	if errors.Is(err, ErrNoBackup) {
 		return nil, r.explainNoPoint(ctx, q.At)
 	}
 	if err == nil {
-		err = p.require(q.Topics)
+		p.Asked, err = asked, p.require(q.Topics)
 	}
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"time"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/archive/catalog"
@@ -35,14 +36,14 @@ type NodeRestore struct {
 	plan     *backup.Plan
 	settings *config.Config
 	resolver *cluster.Resolver
-	archive  uint32        // identifies the new cluster's archive
-	logs     *restoredLogs // set by WriteLogs
+	archive  uint32         // identifies the new cluster's archive
+	expiry   *backup.Expiry // of all partitions, so that all nodes refuse alike; may be nil
+	logs     *restoredLogs  // set by WriteLogs
 }
 
 // PlanNodeRestore plans the restore of the node with these settings. It writes nothing.
-// keepExpired is backup.Request.KeepExpired.
 func PlanNodeRestore(
-	ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config, keepExpired []string,
+	ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config, q *backup.Request,
 ) (*NodeRestore, error) {
 	n := &NodeRestore{place: at, plan: plan, settings: settings, resolver: cluster.NewResolver(settings)}
 	if len(plan.Losses) > 0 && !at.Partial {
@@ -56,19 +57,30 @@ func PlanNodeRestore(
 		wanted[g.Topic.ID] = true
 	}
 	n.Image = restoredImage(plan.Image, func(t *cluster.Topic) bool { return wanted[t.ID] }, n.Nodes, at.Archive != nil)
-	for _, name := range keepExpired {
+	for _, name := range q.KeepExpired {
 		t := n.Image.TopicsByName[name]
 		if t == nil || t.Internal() {
 			return nil, fmt.Errorf("--keep-expired: %w of a topic %q in this restore", backup.ErrNoBackup, name)
 		}
 		configs := map[string]string{}
 		maps.Copy(configs, t.Configs)
-		t.Configs, configs["retention.ms"] = configs, "-1"
+		backup.KeepAll(configs, n.limits(t))
+		t.Configs = configs
 	}
-	if err := n.identify(ctx, keepExpired); err != nil {
+	err := n.identify(ctx, q.KeepExpired)
+	if err == nil && !q.DropExpired {
+		n.expiry, err = backup.NewExpiry(plan, n.limits, time.Now())
+	}
+	if err != nil {
 		return nil, err
 	}
 	return n, n.checkArchive(ctx)
+}
+
+// limits returns those of a topic in the new cluster.
+func (n *NodeRestore) limits(old *cluster.Topic) backup.Limits {
+	config := n.config(old.ID)
+	return backup.LimitsOf(&config, old.Configs)
 }
 
 // identify derives the cluster's id from everything that its logs depend on. Nodes that were
@@ -179,7 +191,7 @@ func spareNodes(image *cluster.Image) int {
 func (n *NodeRestore) WriteLogs(ctx context.Context) error {
 	logs := newRestoredLogs(n.place, n.plan, path.Join(n.settings.DataDir, partition.LogsDir))
 	defer logs.close()
-	n.logs = logs
+	n.logs, logs.expiry = logs, n.expiry
 	shards, err := n.begin(logs)
 	if err != nil {
 		return err
@@ -221,7 +233,7 @@ func (n *NodeRestore) begin(logs *restoredLogs) (shards []*coordinator.Rebuild, 
 			shard, err = coordinator.NewRebuild(g.State)
 			shards = append(shards, shard)
 		} else if voters, held := n.voters(g.ID); held {
-			err = logs.add(g, g.ID, voters, n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic]))
+			logs.add(g, g.ID, voters, n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic]))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("restore %s: %w", g.Name(), err)

@@ -7,7 +7,6 @@ import (
 	"math"
 	"path"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -17,7 +16,6 @@ import (
 	"balsa/internal/archive/verdict"
 	"balsa/internal/human"
 	"balsa/internal/platform"
-	"balsa/internal/rules/mirroring"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
@@ -59,6 +57,7 @@ type restoredLogs struct {
 	byGroup map[*backup.Group]*rebuilt
 	tiered  map[cluster.TopicID]bool // see backup.Plan.WereTiered
 	commits *commits                 // of all partitions in the plan, after replay
+	expiry  *backup.Expiry           // refuses the restore after the first pass; may be nil
 	rename  string                   // the new name of the only topic; empty: all keep their names
 }
 
@@ -73,26 +72,23 @@ type rebuilt struct {
 	tiered             bool       // its segments stay in an archive
 	checked            log.Offset // takeEvicted has read the segments from this offset on
 	bytes              int64      // in the log, after replay
-	// outline gets all entries, also those that the log leaves out.
-	outline *partition.Outline
-	finder  *commitFinder
-	expiry  int64 // records before this time are beyond the retention, in ms since 1970
+	finder             *commitFinder
 }
 
 // Begin implements backup.Sink.
 func (r *rebuilt) Begin(first log.Index, base log.Offset, epoch log.Epoch) error {
 	r.Follow(r.preview, r.archivedTo()) // a loss may have emptied the catalog
-	return errors.Join(r.outline.Begin(first, base, epoch), r.Rebuild.Begin(first, base, epoch))
+	return r.Rebuild.Begin(first, base, epoch)
 }
 
 // Append implements backup.Sink.
 func (r *rebuilt) Append(batches []batch.Batch) error {
-	return errors.Join(r.outline.Append(batches), r.finder.Append(batches), r.Rebuild.Append(batches))
+	return errors.Join(r.finder.Append(batches), r.Rebuild.Append(batches))
 }
 
 // Truncate implements backup.Sink.
 func (r *rebuilt) Truncate(from log.Index) error {
-	return errors.Join(r.outline.Truncate(from), r.finder.Truncate(from), r.Rebuild.Truncate(from))
+	return errors.Join(r.finder.Truncate(from), r.Rebuild.Truncate(from))
 }
 
 // archivedTo returns the offset before which the records stay in an archive.
@@ -112,22 +108,13 @@ func newRestoredLogs(at RestoreSite, plan *backup.Plan, dir string) *restoredLog
 
 // add notes a partition to restore. One of which the backup has nothing gets no log, and begins
 // empty.
-func (p *restoredLogs) add(
-	from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig,
-) (err error) {
+func (p *restoredLogs) add(from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig) {
 	if from.Snapshot == nil {
-		return nil
+		return
 	}
 	r := &rebuilt{from: from, id: id, voters: voters, config: config, checked: math.MaxInt64}
 	r.tiered = p.Archive != nil && backup.IsTiered(&config, p.tiered[from.Topic.ID])
-	if config.CleanupDelete && config.RetentionMs >= 0 && !mirroring.Follows(from.Topic.Configs) {
-		r.expiry = time.Now().UnixMilli() - config.RetentionMs
-	}
-	if r.outline, err = partition.NewOutline(from.State, from.Snapshot.Index, r.expiry); err != nil {
-		return err
-	}
 	p.all, p.byGroup[from] = append(p.all, r), r
-	return nil
 }
 
 // replay fills the logs in two passes. The first finds the entries that the logs need, and writes
@@ -135,7 +122,7 @@ func (p *restoredLogs) add(
 func (p *restoredLogs) replay(ctx context.Context, shards []*coordinator.Rebuild) error {
 	write := func(ctx context.Context) error { return p.write(ctx, shards) }
 	for _, step := range []func(context.Context) error{
-		p.checkSegments, p.preview, p.takeEvicted, p.checkSpace, p.checkTiered, write,
+		p.checkSegments, p.preview, p.checkExpiry, p.takeEvicted, p.checkSpace, p.checkTiered, write,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -169,10 +156,11 @@ func (p *restoredLogs) preview(ctx context.Context) (err error) {
 	losses, err := p.plan.Rehearse(ctx, func(g *backup.Group) backup.Target {
 		r := p.byGroup[g]
 		if r == nil {
-			return backup.Target{}
+			return p.expiry.Watch(g, backup.Target{})
 		}
 		queue := r.config.CleanupAck
-		return backup.Target{Sink: r.preview, Snapshot: queue, Segments: queue && !r.tiered, Archive: true}
+		target := backup.Target{Sink: r.preview, Snapshot: queue, Segments: queue && !r.tiered, Archive: true}
+		return p.expiry.Watch(g, target)
 	}, p.Progress)
 	if !p.Partial { // otherwise the second pass finds them again
 		p.plan.Losses = append(p.plan.Losses, losses...)
@@ -181,6 +169,13 @@ func (p *restoredLogs) preview(ctx context.Context) (err error) {
 		r.from.Catalog = r.from.Catalog.Part(r.preview.Start(), math.MaxInt64)
 	}
 	return err
+}
+
+func (p *restoredLogs) checkExpiry(context.Context) error {
+	if found := p.expiry.Found(); len(found) > 0 {
+		return found
+	}
+	return nil
 }
 
 // checkSpace fails only if the logs surely do not fit. It ignores a disk that cannot be measured, and a

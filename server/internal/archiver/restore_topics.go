@@ -210,9 +210,7 @@ func (t *topicRestorer) add(logs *restoredLogs, topic *cluster.Topic) error {
 	voters := []raft.NodeID{t.Node}
 	for _, g := range logs.plan.Groups {
 		if n := g.ID.Partition; int(n) < len(topic.Partitions) && slices.Equal(topic.Partitions[n].Original(), voters) {
-			if err := logs.add(g, raft.GroupID{Topic: topic.ID, Partition: n}, voters, config); err != nil {
-				return err
-			}
+			logs.add(g, raft.GroupID{Topic: topic.ID, Partition: n}, voters, config)
 		}
 	}
 	return nil

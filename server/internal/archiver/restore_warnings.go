@@ -5,12 +5,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"balsa/internal/archive/backup"
 	"balsa/internal/human"
 	"balsa/internal/rules/queueing"
-	"balsa/internal/safetext"
 	"balsa/raft"
 	"balsa/server/cluster"
 )
@@ -18,8 +16,7 @@ import (
 // Warnings returns, after WriteLogs, the differences between the new cluster and the old one that
 // an operator must know.
 func (n *NodeRestore) Warnings() []string {
-	return slices.Concat(n.tieringWarnings(), n.retentionWarnings(), n.replicaWarnings(),
-		leftOutWarnings(n.plan.Image, n.Image))
+	return slices.Concat(n.tieringWarnings(), n.replicaWarnings(), leftOutWarnings(n.plan.Image, n.Image))
 }
 
 // maxNamed bounds the names in one warning.
@@ -75,29 +72,6 @@ func (n *NodeRestore) tieringWarnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the old cluster tiered %s by its setting archive-after. "+
 			"Further records move to the new archive only if the servers have that setting",
 			nameList("topic", bySetting)))
-	}
-	return warnings
-}
-
-func (n *NodeRestore) retentionWarnings() (warnings []string) {
-	expired := map[*cluster.Topic]int64{}
-	for _, r := range n.logs.all {
-		end := max(r.outline.Expired(), r.from.Catalog.RetentionPoint(r.expiry, -1))
-		if start := r.outline.Start(); r.expiry > 0 && end > start {
-			expired[r.from.Topic] += int64(end - start)
-		}
-	}
-	byName := func(a, b *cluster.Topic) int { return strings.Compare(a.Name, b.Name) }
-	for _, t := range slices.SortedFunc(maps.Keys(expired), byName) {
-		retention := human.Words(time.Duration(n.config(t.ID).RetentionMs) * time.Millisecond)
-		remedy := "start the servers with --log-retention-check 1d, and run `balsa topic alter -c retention.ms=-1 " +
-			safetext.Arguments(t.Name) + "`"
-		if n.config(t.ID).CleanupAck { // a queue gives its messages up as soon as it has a leader
-			remedy = "restore all nodes with " + safetext.Flag("--keep-expired", t.Name) +
-				", into empty directories and with another, empty archive"
-		}
-		warnings = append(warnings, fmt.Sprintf("%s of topic %s on this node will not stay: its retention is %s. "+
-			"To keep them, %s", human.Plural(expired[t], "record"), t.Name, retention, remedy))
 	}
 	return warnings
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -12,6 +13,7 @@ import (
 	"balsa/internal/archive/backup"
 	"balsa/internal/human"
 	"balsa/internal/platform"
+	"balsa/internal/safetext"
 	"balsa/log/vfs"
 	"balsa/server"
 	"balsa/server/cluster"
@@ -22,7 +24,10 @@ type RestoreCmd struct {
 	Source
 	Moment
 	Selection
-	Partial bool `help:"Restore what is left if the backup has lost something."`
+	Partial bool `help:"Restore what is left if the backup has lost something, and later records even if transactions are partial."`
+
+	KeepExpired []string `placeholder:"NAME" help:"Restore these topics without a retention, so that their old records stay."`
+	DropExpired bool     `help:"Restore the other topics even if their retention deletes records at once."`
 
 	IfNeeded bool `group:"A node of a new cluster" help:"Before each start: keep data; a node that has run joins."`
 
@@ -34,8 +39,6 @@ type RestoreCmd struct {
 	Archive string `group:"A node of a new cluster" placeholder:"PLACE" help:"The new cluster's own archive; none: all records go to the disk."`
 
 	ArchiveAfter string `group:"A node of a new cluster" placeholder:"DURATION" help:"The server's setting of that name. Topics that were tiered stay so without it."`
-
-	KeepExpired []string `group:"A node of a new cluster" placeholder:"NAME" help:"Give these topics retention.ms=-1."`
 
 	Running            bool     `group:"A running cluster" help:"Bring --topics back into the running cluster whose backup this is."`
 	Rename             string   `group:"A running cluster" placeholder:"NAME" help:"Give the restored topic another name."`
@@ -86,10 +89,10 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 	c.readPrefix(ctx, source, at, cluster.NewResolver(&settings))
 	request := &backup.Request{
 		Source: source, At: at, Topics: c.topicsOf(c.Topics), KeepExpired: c.topicsOf(c.KeepExpired),
-		Partial: c.Partial, IgnoreSpace: c.IgnoreSpace, Progress: new(atomic.Int64),
+		DropExpired: c.DropExpired, Partial: c.Partial, IgnoreSpace: c.IgnoreSpace, Progress: new(atomic.Int64),
 	}
 	if c.Running {
-		return explain(c.restoreTopics(ctx, std, request))
+		return explain(explainExpired(c.restoreTopics(ctx, std, request), request))
 	}
 	var warnings []string
 	request.Warn = func(warning string) { warnings = append(warnings, warning) }
@@ -99,7 +102,10 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 		printLosses(std.Err, plan.Losses)
 	}
 	if err != nil {
-		return explainNode(err, source.Location)
+		return explainNode(explainExpired(err, request), source.Location)
+	}
+	if plan.Asked > plan.Point {
+		warnings = append(warnings, wholeWarning(plan.Point, plan.Asked))
 	}
 	short, _ := timeWarnings(ctx, plan, request.At)
 	warnings = append(warnings, short...)
@@ -120,6 +126,8 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 	case c.IfNeeded: // the other nodes restore themselves
 	case len(settings.Peers) > 1 && settings.ArchiveLocation != "":
 		fmt.Fprintln(std.Out, "restore the other nodes without --at: they take this time from the new archive")
+	case len(settings.Peers) > 1 && c.Partial:
+		fmt.Fprintf(std.Out, "restore the other nodes with --partial --at %s: each must show the same cluster\n", point)
 	case len(settings.Peers) > 1:
 		fmt.Fprintf(std.Out, "restore the other nodes with --at %s: each must show the same cluster\n", point)
 	}
@@ -138,8 +146,6 @@ func (c *RestoreCmd) checkFlags() error {
 	case c.Running && c.IgnoreSpace:
 		return cli.Usagef("leave it out; with --partial the nodes do not check their space",
 			"--ignore-space is for a node of a new cluster")
-	case c.Running && len(c.KeepExpired) > 0:
-		return cli.Usagef("use --topic-config retention.ms=-1", "--keep-expired is for a node of a new cluster")
 	case c.VHost != "" && len(c.Topics)+len(c.KeepExpired) == 0:
 		return cli.Usagef("", "--vhost needs --topics")
 	case len(c.TopicConfig) > 0 && !c.Running:
@@ -151,6 +157,20 @@ func (c *RestoreCmd) checkFlags() error {
 }
 
 const partialHint = "--at takes an earlier time, --topics leaves topics out, and --partial restores what is left"
+
+// explainExpired adds the remedies to a backup.ExpiredError.
+func explainExpired(err error, q *backup.Request) error {
+	expired, ok := errors.AsType[backup.ExpiredError](err)
+	if !ok {
+		return err
+	}
+	topics := slices.Clone(q.KeepExpired)
+	for _, t := range expired {
+		topics = append(topics, t.Topic)
+	}
+	return cli.Failf("restore with "+safetext.Flag("--keep-expired", strings.Join(topics, ","))+
+		" to keep these records, or with --drop-expired to let them go", "%w", err)
+}
 
 func explainNode(err error, from string) error {
 	place, _, _ := strings.Cut(from, " at ")

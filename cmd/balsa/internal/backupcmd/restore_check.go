@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,9 +14,9 @@ import (
 	"balsa/internal/archive/backup"
 	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/mirroring"
 	"balsa/internal/safetext"
 	"balsa/server/acl"
+	"balsa/server/cluster"
 )
 
 // withTopicConfigs applies --topic-config to the configs of a topic.
@@ -39,9 +39,11 @@ func (c *RestoreCmd) withTopicConfigs(own map[string]string) (map[string]string,
 
 // check reads all that the nodes will read of a topic, and notes the things that will differ.
 func (r *topicRestore) check(ctx context.Context, w *wanted) error {
-	how, retention := reading{everything: true, progress: r.request.Progress}, w.retention()
-	if retention > 0 {
-		how.expiry = time.Now().Add(-retention).UnixMilli()
+	how := reading{everything: true, progress: r.request.Progress}
+	if slices.Contains(r.request.KeepExpired, w.old.Name) {
+		backup.KeepAll(w.configs, w.limits())
+	} else if !r.DropExpired && !w.resumed {
+		how.limits = new(w.limits())
 	}
 	stop := cli.ShowProgress(ctx, r.std.Err, func() string { return "checked " + human.Bytes(how.progress.Load()) })
 	err := r.read(ctx, w, how)
@@ -64,13 +66,6 @@ func (r *topicRestore) check(ctx context.Context, w *wanted) error {
 		w.warnf("the backup has nothing of %s of %s, such as %s: records from there do not come back",
 			human.Plural(int64(len(empty)), "partition"), w.old.Name, empty[0].Name())
 	}
-	if w.contents.expired > 0 {
-		// Without --at, the next restore would take this topic as it is then.
-		w.warnf("%s of %s will not stay: they are older than its retention of %s. To keep them, "+
-			"delete it with %s, and restore with --at %s --topic-config retention.ms=-1",
-			human.Plural(w.contents.expired, "record"), w.name, human.Words(retention), w.deleteCommand(),
-			backup.FormatTime(w.point))
-	}
 	if had := len(w.old.Partitions[0].Target()); had > len(r.brokers) {
 		w.warnf("%s gets %d of its %d replicas, because no more nodes are up: "+
 			"add them later with `balsa topic reassign --replicas %d %s`",
@@ -80,15 +75,21 @@ func (r *topicRestore) check(ctx context.Context, w *wanted) error {
 	return nil
 }
 
-// retention returns the age at which the new topic deletes records; 0 if it does not.
-func (w *wanted) retention() time.Duration {
+// limits returns those of the new topic.
+func (w *wanted) limits() backup.Limits {
 	config := func(name string) string { return cmp.Or(w.effective[name], w.configs[name]) }
-	ms, err := strconv.ParseInt(config("retention.ms"), 10, 64)
-	deletes := strings.Contains(cmp.Or(config("cleanup.policy"), "delete"), "delete") && !mirroring.Follows(w.configs)
-	if err != nil || !deletes {
-		return 0
+	number := func(name string) int64 {
+		n, err := strconv.ParseInt(config(name), 10, 64)
+		if err != nil {
+			return -1
+		}
+		return n
 	}
-	return operator.Retention(ms)
+	return backup.LimitsOf(&cluster.TopicConfig{
+		CleanupDelete: strings.Contains(cmp.Or(config("cleanup.policy"), "delete"), "delete"),
+		RetentionMs:   number("retention.ms"), RetentionBytes: number("retention.bytes"),
+		SegmentBytes: number("segment.bytes"),
+	}, w.configs)
 }
 
 // read sets the contents of a topic. `balsa queue delete` deletes the groups just before the topic,

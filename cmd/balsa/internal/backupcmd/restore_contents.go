@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"balsa/internal/archive/backup"
 	"balsa/server/cluster"
@@ -14,19 +15,19 @@ import (
 // topicContents is a topic in the backup at one point.
 type topicContents struct {
 	plan *backup.Plan // replayed, with its losses
-	// records counts the offsets in the logs. expired counts only offsets beyond the retention.
-	// written also counts deleted offsets.
-	records, expired, written int64
-	groups                    []string // the share groups that have a state, sorted
-	states                    int      // of all groups in all partitions
-	groupDeleted              bool     // since the snapshots
+	// records counts the offsets in the logs. written also counts deleted offsets.
+	records, written int64
+	expired          backup.ExpiredError // by reading.limits
+	groups           []string            // the share groups that have a state, sorted
+	states           int                 // of all groups in all partitions
+	groupDeleted     bool                // since the snapshots
 }
 
 // reading says how much of a topic readTopic reads.
 type reading struct {
-	everything bool          // false: only the rounds, which suffices to count the records
-	expiry     int64         // records before this time have expired, in ms since 1970
-	progress   *atomic.Int64 // counts the bytes
+	everything bool           // false: only the rounds, which suffices to count the records
+	limits     *backup.Limits // of the restored topic; may be nil
+	progress   *atomic.Int64  // counts the bytes
 }
 
 // readTopic replays a topic as the nodes would, and keeps no records.
@@ -45,24 +46,30 @@ func readTopic(
 		if g.Snapshot == nil {
 			continue
 		}
-		if outlines[g], err = partition.NewOutline(g.State, g.Snapshot.Index, how.expiry); err != nil {
+		if outlines[g], err = partition.NewOutline(g.State, g.Snapshot.Index, 0); err != nil {
+			return nil, err
+		}
+	}
+	var expiry *backup.Expiry
+	if how.limits != nil {
+		limits := func(*cluster.Topic) backup.Limits { return *how.limits }
+		if expiry, err = backup.NewExpiry(plan, limits, time.Now()); err != nil {
 			return nil, err
 		}
 	}
 	err = plan.Replay(ctx, func(g *backup.Group) backup.Target {
-		return backup.Target{Sink: outlines[g], Snapshot: how.everything, Segments: how.everything}
+		return expiry.Watch(g, backup.Target{Sink: outlines[g], Snapshot: how.everything, Segments: how.everything})
 	}, how.progress)
 	if err != nil {
 		return nil, err
 	}
-	c, groups := &topicContents{plan: plan}, map[string]bool{}
+	c, groups := &topicContents{plan: plan, expired: expiry.Found()}, map[string]bool{}
 	for g, o := range outlines {
 		start, end := o.Start(), g.End().Next
 		if how.everything {
 			start = max(start, o.First()) // the log begins behind a loss
 		}
 		c.records, c.written = c.records+int64(max(end-start, 0)), c.written+int64(end)
-		c.expired += int64(max(o.Expired()-start, 0))
 		names, deleted := o.Groups()
 		c.states, c.groupDeleted = c.states+len(names), c.groupDeleted || deleted
 		for _, name := range names {

@@ -125,6 +125,9 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 		// The point is not rounded down to an object: that would hide the loss of the last rounds.
 		w := &wanted{name: cmp.Or(r.topicOf(r.Rename), name), point: min(r.request.At, c.Last)}
 		w.ending = !c.exists && r.request.At >= c.Last
+		if err := r.keepTransactionsWhole(ctx, w, c.ID); err != nil {
+			return err
+		}
 		if w.image, err = r.reader.ImageWith(ctx, &c.Candidate, w.point); err != nil {
 			return err
 		}
@@ -141,6 +144,22 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 		r.topics = append(r.topics, w)
 	}
 	return nil
+}
+
+// keepTransactionsWhole moves a topic's point back if a transaction may be partial there.
+func (r *topicRestore) keepTransactionsWhole(ctx context.Context, w *wanted, id cluster.TopicID) error {
+	if r.Partial {
+		return nil
+	}
+	point, err := r.reader.WholeTransactions(ctx, w.point, func(t *cluster.Topic) bool { return t.ID == id })
+	if errors.Is(err, backup.ErrIncomplete) {
+		return cli.Failf(partialHint, "nothing was restored: %w", err)
+	}
+	if err == nil && point < w.point {
+		w.warnf("%s: %s", w.name, wholeWarning(point, w.point))
+		w.point, w.ending = point, false
+	}
+	return err
 }
 
 // checkTime warns if the backup may end before a topic's point.
@@ -205,10 +224,30 @@ func (r *topicRestore) checkAll(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := r.checkExpired(); err != nil {
+		return err
+	}
 	for _, w := range r.topics {
 		if err := r.planGroups(ctx, w); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkExpired fails if retention would delete restored records at once.
+func (r *topicRestore) checkExpired() error {
+	for _, name := range r.request.KeepExpired {
+		if r.restores(name) == nil {
+			return fmt.Errorf("--keep-expired: %w of a topic %q in this restore", backup.ErrNoBackup, name)
+		}
+	}
+	var expired backup.ExpiredError
+	for _, w := range r.topics {
+		expired = append(expired, w.contents.expired...)
+	}
+	if len(expired) > 0 {
+		return expired
 	}
 	return nil
 }
@@ -231,7 +270,8 @@ func (r *topicRestore) addDeadLetters(ctx context.Context, w *wanted) error {
 			continue
 		}
 		if old := w.image.TopicsByName[name]; old != nil && name == w.old.Name+queueing.DeadLetterSuffix {
-			letters := &wanted{name: name, point: w.point, image: w.image, old: old, configs: old.OwnConfigs()}
+			letters := &wanted{name: name, point: w.point, image: w.image, old: old, configs: map[string]string{}}
+			maps.Copy(letters.configs, old.OwnConfigs())
 			if err := r.create(ctx, letters, true); err == nil {
 				r.topics = slices.Insert(r.topics, 0, letters)
 				if err := r.check(ctx, letters); err != nil {

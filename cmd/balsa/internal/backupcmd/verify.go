@@ -82,7 +82,7 @@ const quietAge = 10 * time.Minute
 // Run fails if the archive has lost anything.
 func (c *verifyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	v := &verification{verifyCmd: c, verifyResult: verifyResult{Losses: []string{}, Warnings: []string{}}}
-	v.request = backup.Request{Progress: new(atomic.Int64)}
+	v.request = backup.Request{Exact: true, Progress: new(atomic.Int64)}
 	stop := cli.ShowProgress(ctx, std.Err,
 		func() string { return "checked " + human.Bytes(v.request.Progress.Load()) })
 	err := v.check(ctx)

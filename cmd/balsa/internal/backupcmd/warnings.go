@@ -54,3 +54,10 @@ func describeGap(gap backup.Gap) string {
 	}
 	return "the backup is not confirmed again until " + backup.FormatTime(gap.To)
 }
+
+// wholeWarning says that a restore has gone back from one point to another.
+func wholeWarning(point, asked int64) string {
+	return fmt.Sprintf("the backup of some partitions may end at %s, so all end there, and transactions are whole. "+
+		"--partial also restores the next %s of the others", backup.FormatTime(point),
+		human.Roughly(time.Duration(asked-point)*time.Millisecond))
+}

@@ -138,7 +138,7 @@ func (n *node) restore(ctx context.Context, source *store.Opened, from *remains)
 		defer b.Inflict(n.id, plan.LoseStoreAnswers, w.plan.Archive.Restore.Failing/2)()
 	}
 	on := platform.Platform{FS: mount, Archive: func(string) store.Store { return &bucket.Client{Bucket: w.archive.bucket, Node: n.id} }}
-	q := &backup.Request{Source: source, At: backup.Latest}
+	q := &backup.Request{Source: source, At: backup.Latest, DropExpired: true}
 	p, _, err := server.RestoreOn(ctx, on, n.config(mount.Dir), q)
 	isOther := func(loss error) bool { return !lacksNewTopic.MatchString(loss.Error()) }
 	if errors.Is(err, backup.ErrIncomplete) && !from.Even && !slices.ContainsFunc(p.Losses, isOther) {
@@ -149,6 +149,9 @@ func (n *node) restore(ctx context.Context, source *store.Opened, from *remains)
 	}
 	if err != nil {
 		return err
+	}
+	if p.Asked > p.Point { // whole transactions cost the records since the last confirmed point
+		from.Safe = min(from.Safe, from.At-plan.BackupLag-time.Duration(p.Asked-p.Point)*time.Millisecond)
 	}
 	w.Note("node %d is restored as of %s; it is %s", n.id, backup.FormatTime(p.Point), backup.FormatTime(time.Now().UnixMilli()))
 	if mount.OpenFiles() > 0 {
