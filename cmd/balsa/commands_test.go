@@ -207,6 +207,7 @@ func TestGroupCommands(t *testing.T) {
 	s.run("", "group", "reset-offsets", "new", "--to-latest", "--topic", "log", "--execute")
 	s.run("", "group", "describe", "readers", "--output", "json")
 	s.run("", "group", "delete", "readers", "new")
+	s.run("", "group", "delete", "readers", "new", "--yes")
 	s.run("", "group", "delete", "readers")
 	text := s.text.String()
 	// kfake places coordinators at random.

@@ -10,7 +10,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 )
 
-func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
+func TestDeletionsAskAPersonAndRefuseAScript(t *testing.T) {
 	t.Parallel()
 	k := newBalsa(t)
 	for kind, fill := range map[string][]string{"queue": {"queue", "send"}, "topic": {"produce"}} {
@@ -19,8 +19,8 @@ func TestDeletionsAskAPersonAndWarnAScript(t *testing.T) {
 			deleted             bool
 			said                string
 		}{
-			{"a\nb\n", "", "", true, "warning: deleting " + kind + " x with 2 "},
-			{"a\nb\n", "\n", "", false, "delete " + kind + " x with 2 "},
+			{"a\nb\n", "", "", false, "this would delete " + kind + " x with 2 "},
+			{"", "\n", "", false, "delete " + kind + " x with 2 "},
 			{"", "Yes\n", "", true, "[y/N]"},
 			{"a\n", "n\n", "--yes", true, ""},
 			{"", "n\n", "", true, ""},
@@ -74,7 +74,9 @@ func TestEndOfAGroupOrSubscriptionNamesItsMessages(t *testing.T) {
 	k.must("", "queue", "subscribe", "jobs", "--to", "events")
 	k.must("a\nb\n", "produce", "events")
 	k.must("c\n", "queue", "send", "jobs")
+	k.must("", "consume", "events", "--group", "readers", "--exit")
 	for _, step := range [][2]string{
+		{"group delete readers", "group readers with its offsets"},
 		{"queue unsubscribe jobs --from events", "the subscription of queue jobs with 2 messages"},
 		{"group delete jobs", "group jobs with 1 message"},
 	} {
@@ -83,7 +85,8 @@ func TestEndOfAGroupOrSubscriptionNamesItsMessages(t *testing.T) {
 		if code != cli.ExitFailed {
 			t.Errorf("%s at a terminal: exit code %d: %s", step[0], code, stderr)
 		}
-		k.try("", args...).exits(cli.ExitOK, "warning: deleting "+step[1])
+		k.try("", args...).exits(cli.ExitUsage, "this would delete "+step[1])
+		k.must("", append(args, "--yes")...)
 	}
 }
 

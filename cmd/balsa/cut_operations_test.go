@@ -212,10 +212,10 @@ func cutOperations() []cutOperation {
 		{name: "command queue adopt", given: plain, partial: true, run: byCommand("queue adopt jobs jobs.dead")},
 		{name: "command queue alter", given: bare, run: byCommand("queue alter jobs --dead-letters failed --ttl 1d")},
 		{name: "command user adopt", given: cutSteps(declared, withSchedule), run: byCommand("user adopt root")},
-		{name: "command group delete", given: fanOut, done: gone, run: byCommand("group delete b")},
+		{name: "command group delete", given: fanOut, done: gone, run: byCommand("group delete b -y")},
 		{
 			name: "command group delete with member", given: cutSteps(fanOut, withMember("b", "jobs")), refused: true,
-			run: byCommand("group delete b"),
+			run: byCommand("group delete b -y"),
 		},
 		{
 			name: "command schedule alter", given: scheduled, atomic: true,

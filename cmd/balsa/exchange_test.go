@@ -41,7 +41,7 @@ func TestExchanges(t *testing.T) {
 		unbind orders --queue billing --key *.paid --if-exists
 		delete orders --if-unused
 		delete amq.headers
-		delete orders
+		delete orders --yes
 		delete orders --if-exists
 		list`) {
 		s.commands("exchange " + line)

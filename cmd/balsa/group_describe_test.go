@@ -64,5 +64,5 @@ func TestGroupDescribesShareGroup(t *testing.T) {
 	described(1, 2)
 	k.must("", "group", "reset-offsets", "jobs", "--to-earliest", "--execute")
 	described(0, 3)
-	k.must("", "group", "delete", "jobs")
+	k.must("", "group", "delete", "jobs", "--yes")
 }

@@ -22,7 +22,7 @@ func TestFirstWordsOfAKafkaUser(t *testing.T) {
 		{"group --describe --group g", "lag 0"},
 		{"group --reset-offsets --group g --all-topics --to-datetime 2020-01-01T00:00:00.000 --dry-run", "nothing changed yet"},
 		{"group reset-offsets g --topic orders --by-duration PT1H --execute", "(1h0m ago)"},
-		{"topic --delete --topic orders", "deleted topic orders"},
+		{"topic --delete --topic orders --yes", "deleted topic orders"},
 	} {
 		stdout, stderr, code := balsa(t, "a\nb\n", append(strings.Fields(step[0]), "--bootstrap-server", k.brokers)...)
 		if code != cli.ExitOK || !strings.Contains(stdout+stderr, step[1]) {

@@ -84,7 +84,7 @@ func TestRedriveReachesOnlyItsGroup(t *testing.T) {
 	k.says("", "queue redrive fan --group a", "1 duplicate deleted")
 	k.says("", "queue receive fan -g a --ack --max 9", "again", "!order")
 
-	k.says("", "group delete b", "deleted")
+	k.says("", "group delete b -y", "deleted")
 	k.says("", "queue send fan -H balsa.recipient=fan/b lost", "does not read this queue")
 	k.says("", "queue redrive fan", "moved 0", "without --all-groups")
 	k.says("", "queue redrive fan --all-groups", "moved 1")

@@ -17,13 +17,14 @@ func TestQueueDeleteSharedDeadLetters(t *testing.T) {
 	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1", "--dead-letters")
 	k.must("", "queue", "create", "mails", "-p", "1", "-r", "1", "--dead-letters=jobs.dead")
 	k.produce(letter(3, "jobs", "rejected", "", "precious"))
-	k.try("", "queue", "delete", "mails", "--dead-letters").
+	k.try("", "queue", "delete", "mails", "--dead-letters", "-y").
 		exits(cli.ExitFailed, "nothing deleted: the dead letters of group jobs are in jobs.dead too")
 	if letters := k.must("", "queue", "dead-letters", "jobs"); !strings.Contains(letters, "precious") {
 		t.Errorf("dead letters:\n%s", letters)
 	}
 	k.must("", "queue", "delete", "mails")
-	if out := k.must("", "queue", "delete", "jobs", "--dead-letters"); out != "deleted queue jobs\ndeleted queue jobs.dead\n" {
+	if out := k.must("", "queue", "delete", "jobs", "--dead-letters", "-y"); out !=
+		"deleted queue jobs\ndeleted queue jobs.dead\n" {
 		t.Error(out)
 	}
 }
@@ -62,7 +63,7 @@ func TestQueueDeleteWithMembers(t *testing.T) {
 		if resp, err := join.RequestWith(t.Context(), client); err != nil || resp.ErrorCode != 0 {
 			t.Fatal(resp, err)
 		}
-		k.try("", "queue", "delete", "news", "--dead-letters").
+		k.try("", "queue", "delete", "news", "--dead-letters", "-y").
 			exits(cli.ExitFailed, "nothing deleted: group "+group+": NON_EMPTY_GROUP")
 		var queues []queue.Info
 		if decode(t, k.must("", "queue", "list", "-o", "json"), &queues); len(queues) != 2 || len(queues[0].Groups) != 2 {

@@ -46,7 +46,7 @@ func TestPurgeCountsTheMessagesThatSomeGroupNeeds(t *testing.T) {
 	purges("3")
 	k.says("", "consume jobs --group reader --from-beginning --max 3", "far")
 	purges("6")
-	k.says("", "group delete reader", "deleted")
+	k.says("", "group delete reader -y", "deleted")
 	k.says("", "queue purge jobs --yes", "3 messages deleted")
 
 	// A message that is done stays for the window, and a purge deletes it, too.

@@ -70,7 +70,7 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 	}
 	shop.Do(&amqp.QueueDelete{Queue: "urgent"})
 	root.Do(taken)
-	b.do("exchange delete changing", "exchange create changing --type fanout",
+	b.do("exchange delete changing -y", "exchange create changing --type fanout",
 		`policy set limit ^mail {"max-length":8}`)
 	b.awaitBackup()
 

@@ -44,7 +44,7 @@ func TestScheduleCommands(t *testing.T) {
 	run("queue delete reports --yes")
 	run("schedule delete leap --queue reports --if-exists")
 	s.must("", "schedule", "create", "rare", "--queue", "mail", "--cron", "@daily", "--paused")
-	run("queue delete mail")
+	run("queue delete mail --yes")
 	s.must("", "queue", "create", "reports")
 	run("schedule list -o json")
 	s.must("", "queue", "create", "once", "--unique")

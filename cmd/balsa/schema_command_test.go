@@ -71,7 +71,7 @@ func TestSchemaCommands(t *testing.T) {
 	k.says("", "schema delete orders-value 1", ok, "the level NONE went with")
 	k.says("", "schema list --deleted", ok, "orders-value        1   2  AVRO           1  deleted")
 	k.says("", "consume orders -e", ok, "Köln\"}}")
-	k.says("", "schema delete orders-value --permanent", ok, "deleted subject orders-value for good")
+	k.says("", "schema delete orders-value --permanent -y", ok, "deleted subject orders-value for good")
 	k.says("", "consume orders -e", ok, "schema 2: not in the schema registry")
 
 	ownRegistry{kafka: newBalsa(t)}.says("", "schema list", failed, "--registry-listen")
@@ -102,7 +102,7 @@ func (k ownRegistry) fill() {
 	for _, step := range [][2]string{
 		{`"null"`, "register gap -"},
 		{"", "delete gap"},
-		{"", "delete gap --permanent"},
+		{"", "delete gap --permanent -y"},
 		{avroAddress, "register zone -"},
 		{avroOrder, "register orders-value - --reference Address=zone"},
 		{`"int"`, "register gone -"},

@@ -95,7 +95,7 @@ func TestDeleteGroup(t *testing.T) {
 	b.createTopic("t", 1)
 	b.commit("<a/b>", "t", 0)
 	const odd = "/groups/delete?name=%3Ca%2Fb%3E"
-	b.expectTexts(odd, "Delete group &lt;a/b&gt;?", "committed offsets", "!of queue")
+	b.expectTexts(odd, "Delete group &lt;a/b&gt; with its offsets?", "committed offsets", "!of queue")
 	b.post(odd, nil)
 	refused(odd, "", http.StatusNotFound)
 	refused("/groups/delete", "", http.StatusBadRequest)

@@ -38,7 +38,7 @@ func strangers(w *browser) {
 	w.refused.Store("404")
 	shown("/topics/" + strings.ReplaceAll(evil, "/", "%2F"))
 	w.refused.Store("")
-	w.run("", "group", "delete", evil)
+	w.run("", "group", "delete", evil, "--yes")
 }
 
 // connect opens a connection as a Kafka client with this id. It goes to another node than the

@@ -48,10 +48,16 @@ func (c *Cluster) TopicLoss(ctx context.Context, topics ...Topic) string {
 	return strings.Join(filled, " and ")
 }
 
-// Loss names the messages that a share group has not finished: a queue keeps a message only for its
-// groups. It is empty for a group with members, whose deletion will be refused.
+// Loss names the offsets of a group, or the messages that a share group has not finished: a queue keeps
+// a message only for its groups. It is empty for a group with members, whose deletion will be refused.
 func (g *Group) Loss() string {
-	if g.Type != ShareGroup || len(g.Members) > 0 {
+	if len(g.Members) > 0 {
+		return ""
+	}
+	if g.Type != ShareGroup {
+		if g.Err != nil || slices.ContainsFunc(g.Progress, func(p Progress) bool { return p.Committed >= 0 }) {
+			return "group " + g.Name + " with its offsets"
+		}
 		return ""
 	}
 	var messages, inFlight int64

@@ -52,11 +52,9 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		fmt.Fprintf(std.Out, "nothing to promote: this cluster writes to %s, in timeline %d\n", a.Location, a.Timeline)
 		return nil
 	}
-	if std.Typed && !c.Yes {
-		question := fmt.Sprintf("abandon everything in %s that this cluster does not have?", a.Location)
-		if err := cli.Confirm(ctx, std, question); err != nil {
-			return err
-		}
+	action := fmt.Sprintf("abandon everything in %s that this cluster does not have", a.Location)
+	if err := c.Consent(ctx, std, action); err != nil {
+		return err
 	}
 	promotion := lease.Promote{Timeline: a.Timeline + 1, ID: rand.Text()}
 	if err := r.order(ctx, lease.PromoteConfig, promotion.String()); err != nil {
@@ -83,11 +81,9 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // confirmOriginal ends the freezes of a cluster that may be a copy.
 func (c *promoteCmd) confirmOriginal(ctx context.Context, std *cli.Streams, r *running, a *operator.Archive) error {
-	if std.Typed && !c.Yes {
-		question := fmt.Sprintf("this cluster is no test copy, and may delete from %s?", a.Location)
-		if err := cli.Confirm(ctx, std, question); err != nil {
-			return err
-		}
+	action := "take this cluster for the original, and let it delete from " + a.Location
+	if err := c.Consent(ctx, std, action); err != nil {
+		return err
 	}
 	if err := r.order(ctx, lease.ConfirmConfig, strconv.FormatInt(a.FrozenUntil.UnixMilli(), 10)); err != nil {
 		return err

@@ -8,23 +8,29 @@ import (
 	"strings"
 )
 
-// Confirmation is embedded by commands that ask a person before they delete data.
+// Confirmation is embedded by commands that need consent before they delete data.
 type Confirmation struct {
-	Yes bool `short:"y" aliases:"execute" help:"Do not ask at a terminal."`
+	Yes bool `short:"y" aliases:"execute" help:"Do not ask. Without a terminal, only this flag lets data be deleted."`
 }
 
-// ConfirmLoss asks at a terminal whether data may be deleted. A script cannot answer, so it gets a
-// warning and goes on. loss names the data, such as "queue jobs with 3 messages", and is
-// empty if nothing is lost.
+// ConfirmLoss is Consent for a deletion. loss names the data, such as "queue jobs with 3 messages",
+// and is empty if nothing is lost.
 func (c *Confirmation) ConfirmLoss(ctx context.Context, std *Streams, loss string) error {
+	if loss == "" {
+		return nil
+	}
+	return c.Consent(ctx, std, "delete "+loss)
+}
+
+// Consent fails unless the flag or a person at a terminal allows an action, such as "delete topic a".
+func (c *Confirmation) Consent(ctx context.Context, std *Streams, action string) error {
 	switch {
-	case c.Yes, loss == "":
+	case c.Yes:
 		return nil
 	case std.Typed:
-		return Confirm(ctx, std, "delete "+loss+"?")
+		return Confirm(ctx, std, action+"?")
 	}
-	Warnf(std, "deleting %s", loss)
-	return nil
+	return Usagef("there is no terminal to ask at: add --yes to do it", "nothing was changed: this would %s", action)
 }
 
 // Confirm asks a question, and fails unless the answer is yes.

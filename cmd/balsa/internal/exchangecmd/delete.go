@@ -19,7 +19,7 @@ type deleteCmd struct {
 // Help is shown below the flags.
 func (c *deleteCmd) Help() string {
 	return `Queues keep their messages. If the exchange has bindings, the command asks first at a terminal.
-In a script it warns and goes on.`
+Without a terminal it needs --yes.`
 }
 
 // Run deletes the exchange.

@@ -22,7 +22,7 @@ type deleteCmd struct {
 
 // Help is shown below the flags.
 func (c *deleteCmd) Help() string {
-	return `If the queue has messages or schedules, the command asks first at a terminal. In a script it warns and goes on.
+	return `If the queue has messages or schedules, the command asks first at a terminal. A script needs --yes.
 
 Groups that read no other topic are deleted with the queue. Nothing is deleted while one of them has members. If a member
 joins at that very moment, some groups may be deleted already: after that they would get all messages again.
