@@ -29,7 +29,8 @@ type Health struct {
 	Connections    int `json:"connections"` // of Kafka and AMQP clients
 	MaxConnections int `json:"max_connections"`
 
-	Unguarded Unguarded `json:"unguarded,omitzero"`
+	Unguarded Unguarded   `json:"unguarded,omitzero"`
+	Overruled []Overruled `json:"overruled,omitempty"`
 	// Archive is nil if neither the broker nor its cluster has an archive.
 	Archive *ArchiveHealth `json:"archive,omitempty"`
 	// Queues is nil if the broker knows no problem of a queue.
@@ -181,11 +182,18 @@ type ArchiveFailure struct {
 	Since    time.Time `json:"since"` // by the clock of the broker
 }
 
+// Overruled is a setting of a broker that is not in effect, because other brokers lack it.
+type Overruled struct {
+	Setting string  `json:"setting"`
+	Own     string  `json:"own"`
+	Cluster string  `json:"cluster"` // the value in effect
+	Others  []int32 `json:"others"`
+}
+
 // Unguarded is the security that a broker has in its data, but does not enforce.
 type Unguarded struct {
-	WasSecure bool `json:"was_secure,omitempty"` // its data directory has the CA of a secure cluster
-	ACLs      int  `json:"acls,omitempty"`       // that it ignores
-	Users     int  `json:"users,omitempty"`      // whose passwords it does not ask for
+	ACLs  int `json:"acls,omitempty"`  // that it ignores
+	Users int `json:"users,omitempty"` // whose passwords it does not ask for
 }
 
 // SetHealthTag adds TagHealth.

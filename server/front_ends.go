@@ -81,7 +81,7 @@ func (s *Server) openKafka() error {
 		Partitions:    handler.LocalPartitions(s.manager),
 		Hurry:         s.manager.Hurry,
 		Configs:       s.resolver,
-		AutoCreate:    s.config.AutoCreate,
+		AutoCreate:    func() bool { return s.resolver.AutoCreates(s.Image()) },
 		LogLevel:      s.logLevel(),
 		LogDir:        s.config.DataDir,
 		DiskUsage:     s.storage.disk.ForClients,

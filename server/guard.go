@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -9,7 +10,6 @@ import (
 	"balsa/server/access"
 	"balsa/server/acl"
 	"balsa/server/cluster"
-	"balsa/server/config"
 	"balsa/server/internal/owner"
 	"balsa/server/internal/ownership"
 	"balsa/server/internal/sessions"
@@ -25,10 +25,10 @@ type guard struct {
 
 // openGuard creates the parts that enforce ACLs, if authorisation is on.
 func (s *Server) openGuard() error {
-	authorizer, err := newAuthorizer(&s.config.Security, s.Image)
-	if authorizer == nil {
-		return err
+	if !s.config.Authorize {
+		return nil
 	}
+	authorizer := newAuthorizer(s.resolver, s.Image)
 	s.guard.authorizer = authorizer
 	s.guard.audit = s.newAudit()
 	s.guard.owners = ownership.New(ownership.Config{
@@ -73,28 +73,33 @@ func (g *guard) verdict(image *cluster.Image, group, topic string) owner.Verdict
 	return g.owners.RuleAt(image).Verdict(group, topic)
 }
 
-// newAuthorizer returns a function that decides by the ACLs in the current image, or nil if
-// authorisation is off. The function returns the same pointer until the ACLs change.
-func newAuthorizer(c *config.Security, image func() *cluster.Image) (func() *acl.Authorizer, error) {
-	if !c.Authorize {
-		return nil, nil
+// newAuthorizer returns a function that decides by the ACLs and the super users in the current image. The
+// function returns the same pointer until they change.
+func newAuthorizer(resolver *cluster.Resolver, image func() *cluster.Image) func() *acl.Authorizer {
+	type current struct {
+		image *cluster.Image
+		by    *acl.Authorizer
 	}
-	super := make([]acl.Principal, len(c.SuperUsers))
-	for i, name := range c.SuperUsers {
-		var err error
-		if super[i], err = acl.ParsePrincipal(name); err != nil {
-			return nil, err
-		}
-	}
-	var latest atomic.Pointer[acl.Authorizer]
+	var latest atomic.Pointer[current]
+	latest.Store(&current{by: &acl.Authorizer{}})
 	return func() *acl.Authorizer {
-		acls, by := image().ACLs, latest.Load()
-		if by == nil || by.Bindings != acls {
-			by = &acl.Authorizer{Bindings: acls, SuperUsers: super, AllowIfNone: c.AllowIfNoACL}
-			latest.Store(by)
+		img, last := image(), latest.Load()
+		if last.image == img {
+			return last.by
 		}
+		by := &acl.Authorizer{Bindings: img.ACLs, AllowIfNone: resolver.AllowsEveryone(img)}
+		for _, name := range resolver.SuperUsers(img) {
+			if superUser, err := acl.ParsePrincipal(name); err == nil { // validated by config
+				by.SuperUsers = append(by.SuperUsers, superUser)
+			}
+		}
+		if old := last.by; old.Bindings == by.Bindings && old.AllowIfNone == by.AllowIfNone &&
+			slices.Equal(old.SuperUsers, by.SuperUsers) {
+			by = old
+		}
+		latest.Store(&current{img, by})
 		return by
-	}, nil
+	}
 }
 
 // scheduleBlocked returns the reason why a schedule may not send, or "" if it may.

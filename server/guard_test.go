@@ -13,19 +13,16 @@ import (
 func TestAuthorizer(t *testing.T) {
 	img := cluster.NewImage()
 	image := func() *cluster.Image { return img }
-	if by, err := newAuthorizer(&config.Security{}, image); by != nil || err != nil {
-		t.Errorf("without authorisation: %v", err)
-	}
-	by, err := newAuthorizer(&config.Security{Authorize: true, SuperUsers: []string{"User:admin"}}, image)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := config.Default()
+	c.Authorize, c.SuperUsers = true, []string{"User:admin"}
+	by := newAuthorizer(cluster.NewResolver(&c), image)
 	first := by()
 	changed := *img
 	changed.Version++
 	if img = &changed; by() != first {
 		t.Error("a new image with the same ACLs has another authorizer")
 	}
+	img = new(*img)
 	img.ACLs = new(acl.Set).With(acl.Binding{
 		Type: kmsg.ACLResourceTypeTopic, Pattern: kmsg.ACLResourcePatternTypeLiteral, Name: "t",
 		Principal: "User:bob", Host: acl.Wildcard, Operation: kmsg.ACLOperationRead, Allow: true,

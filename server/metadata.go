@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"math/big"
 	randv2 "math/rand/v2"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"balsa/server/controller"
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
+	"balsa/server/peer"
 )
 
 // rebuildRemedy says how a node gets its metadata back.
@@ -62,6 +64,7 @@ func (s *Server) openController() error {
 	decider := cluster.NewDecider(&s.config, s.nodes.Hears, random)
 	decider.MaxReplicas = memory.MaxReplicas(memory.Limit()) // assumes that all nodes have as much memory as this one
 	decider.Bounds = s.bounds
+	maps.Copy(decider.Declared, s.protections.Declared)
 	decider.Now = func() time.Time { return s.nodes.CorrectTime(time.Now()) }
 	s.controller = controller.New(controller.Options{
 		Broker:  broker,
@@ -78,6 +81,7 @@ func (s *Server) openController() error {
 	})
 	s.peers.HandleEncoded(controller.Service, s.controller.Serve)
 	s.peers.HandleEncoded(controller.FeaturesService, controller.ServeFeatures)
+	peer.Handle(s.peers, controller.ProcessService, s.controller.ServeProcess)
 	s.control = leadership.NewAwaitingController(s.controller, s.peers, s.leaderTable, s.nodes)
 	return nil
 }

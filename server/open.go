@@ -160,7 +160,7 @@ func (s *Server) openReplicas() (err error) {
 		Leader:            reach.Leader,
 		Verdict:           s.guard.verdict,
 		Latest:            s.machine.Image,
-		Stale:             s.contact.Stale,
+		Stale:             s.mayNotDelete,
 		Bounds:            s.bounds,
 		Archive:           s.archive.Cache(),
 		Restore:           s.archive.RestoreTopic,
@@ -181,6 +181,10 @@ func (s *Server) openReplicas() (err error) {
 	})
 	return nil
 }
+
+// mayNotDelete reports whether the configs in this node's metadata may keep less than the cluster's, or than
+// those that the node is about to set.
+func (s *Server) mayNotDelete() bool { return !isClosed(s.stage.joined) || s.contact.Stale() }
 
 func (s *Server) openJournal() (err error) {
 	limit := memory.Limit()

@@ -100,9 +100,9 @@ func TestRegistryIsOffUntilItHasAPortOrSchemas(t *testing.T) {
 		if err == nil && step.register != "" {
 			err = found.API(time.Minute).Register(t.Context(), step.register, registering.Schema{Schema: `"int"`})
 		}
-		raised := s.Image().Feature(registering.Feature) > 0
-		if err != nil || (found != nil) != step.on || raised != (step.register != "") {
-			t.Errorf("%+v: found %t, raised %t, %v", step, found != nil, raised, err)
+		created := s.Image().TopicsByName[registering.Topic] != nil
+		if err != nil || (found != nil) != step.on || created != (step.register != "") {
+			t.Errorf("%+v: found %t, created %t, %v", step, found != nil, created, err)
 		}
 		stop()
 	}

@@ -16,6 +16,7 @@ import (
 	"balsa/server/config"
 	"balsa/server/internal/archiver"
 	"balsa/server/internal/membership"
+	"balsa/server/internal/protection"
 )
 
 // Errors of RestoreOn.
@@ -117,6 +118,9 @@ func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, n
 	}
 	image := node.Image
 	if err := raft.SeedMetadata(filepath.Join(c.DataDir, membership.MetadataDir), node.Nodes, log.Index(image.Version), image.Snapshot()); err != nil {
+		return err
+	}
+	if err := protection.Restore(p.FS, c.DataDir, image); err != nil {
 		return err
 	}
 	return membership.FinishRestore(p.FS, c.DataDir, raft.NodeID(c.NodeID), image.ClusterID, node.SharesArchive())

@@ -43,7 +43,7 @@ type stages struct {
 // in any case.
 //
 // It returns raft.ErrForgot if the operator has given up a data directory that the cluster refuses. Then run
-// a new Server with the same settings: it joins the cluster again.
+// a new Server with the same settings: it joins the cluster again. Do the same after ErrSettingsChanged.
 func (s *Server) Run(ctx context.Context) error {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
@@ -70,6 +70,13 @@ func (s *Server) Run(ctx context.Context) error {
 	wg.Go(func() {
 		halted = s.watchMetadata(background)
 		refuse()
+	})
+	var changed error
+	wg.Go(func() {
+		s.stage.whenReady(background, func(ctx context.Context) {
+			changed = s.protections.Watch(ctx, s.machine.Watch)
+			refuse()
+		})
 	})
 	err := s.serve(serving, background, asked)
 
@@ -101,7 +108,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.stopMonitoring(grace)
 	stop()
 	wg.Wait()
-	err = errors.Join(err, halted, foreign, s.members.PrepareRejoin(givenUp), s.Close())
+	err = errors.Join(err, halted, changed, foreign, s.members.PrepareRejoin(givenUp), s.Close())
 	s.logger.Info("stopped")
 	return err
 }
@@ -162,6 +169,12 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	if !s.members.AwaitOwnCluster(starting, asked) {
 		return nil
 	}
+	if err := s.followSettings(starting); err != nil {
+		return err
+	}
+	if err := s.keepMore(starting); err != nil || starting.Err() != nil {
+		return err
+	}
 	// The image is current, because it contains this start's registration. The replicas may lag
 	// behind.
 	image := s.machine.Image()
@@ -190,7 +203,6 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 		return err
 	}
 	s.awaitDefinitions(starting)
-	s.status.WarnUnguarded()
 	stopRefusing()
 	s.serveClients()
 	s.nodes.SetStage(nodes.Serving)
@@ -222,9 +234,11 @@ func (s *stages) whenReady(ctx context.Context, run func(context.Context)) {
 	}
 }
 
-func (s *stages) isReady() bool {
+func (s *stages) isReady() bool { return isClosed(s.ready) }
+
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-s.ready:
+	case <-c:
 		return true
 	default:
 		return false

@@ -28,6 +28,7 @@ import (
 	"balsa/server/internal/leadership"
 	"balsa/server/internal/membership"
 	"balsa/server/internal/nodes"
+	"balsa/server/internal/protection"
 	"balsa/server/internal/queuestate"
 	"balsa/server/internal/remote"
 	"balsa/server/internal/resources"
@@ -49,11 +50,12 @@ type Server struct {
 	tracer *trace.Tracer // nil: there are no traces
 
 	// This node.
-	node     raft.NodeID
-	platform platform.Platform
-	identity *membership.Node
-	security *membership.SecureNode // nil without config.Secure
-	storage  storage
+	node        raft.NodeID
+	platform    platform.Platform
+	identity    *membership.Node
+	security    *membership.SecureNode // nil without config.Secure
+	protections *protection.Node
+	storage     storage
 
 	// The cluster.
 	host        *raft.Host
@@ -118,6 +120,10 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	if err := checkCoordinatorConfig(&c); err != nil { // before a first start stores the cluster's founders
 		return nil, err
 	}
+	protections, err := protection.Open(p.FS, &c)
+	if err != nil {
+		return nil, err
+	}
 	fitToMemory(&c, memory.Limit(), logger)
 	definitions, err := initial.ReadDefinitions(c.AMQPDefinitions, c.Secure || needsLogin(&c))
 	if err != nil {
@@ -132,16 +138,17 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 		return nil, err
 	}
 	s := &Server{
-		config:   c,
-		platform: p,
-		logger:   logger,
-		tracer:   tracer,
-		node:     raft.NodeID(c.NodeID),
-		security: security,
-		machine:  cluster.NewMachine(),
-		resolver: cluster.NewResolver(&c),
-		guard:    guard{logins: sessions.NewLogins()},
-		stage:    stages{hasAdmin: make(chan struct{}), hasInitial: make(chan struct{}), ready: make(chan struct{})},
+		config:      c,
+		platform:    p,
+		logger:      logger,
+		tracer:      tracer,
+		node:        raft.NodeID(c.NodeID),
+		security:    security,
+		protections: protections,
+		machine:     cluster.NewMachine(),
+		resolver:    cluster.NewResolver(&c),
+		guard:       guard{logins: sessions.NewLogins()},
+		stage:       stages{hasAdmin: make(chan struct{}), hasInitial: make(chan struct{}), ready: make(chan struct{})},
 	}
 	s.frontEnds.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
 	s.frontEnds.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,8 +29,8 @@ type Topic struct {
 
 // StartWith makes Run create the topics, queues and schedules that do not exist, before it lets clients
 // in. Otherwise the first client could create a topic of that name with other configs. Existing ones
-// are not changed: each difference is logged as a warning. Several brokers may start with the same
-// ones. Call it before Run.
+// get only the settings that keep more, and each other difference is logged as a warning.
+// Several brokers may start with the same ones. Call it before Run.
 //
 // Run fails with a *queue.NotFoundError or a *queue.NotQueueError if a new schedule has no queue.
 func (s *Server) StartWith(i Initial) { s.stage.initial = i }
@@ -37,17 +38,30 @@ func (s *Server) StartWith(i Initial) { s.stage.initial = i }
 // createInitial creates the things of StartWith.
 func (s *Server) createInitial(ctx context.Context) {
 	defer close(s.stage.hasInitial)
-	wanted := initial.Wanted{Queues: s.stage.initial.Queues, Schedules: s.stage.initial.Schedules}
+	select {
+	case <-s.stage.joined: // or it would warn of the differences that keepMore removes
+		s.stage.mistake = initial.Create(ctx, s.wanted(), s.initialConfig())
+	case <-ctx.Done():
+	}
+}
+
+// keepMore lets the existing things of StartWith keep as much as that asks for.
+func (s *Server) keepMore(ctx context.Context) error {
+	return initial.KeepMore(ctx, s.wanted(), s.initialConfig(), s.controller.Do)
+}
+
+func (s *Server) wanted() *initial.Wanted {
+	wanted := &initial.Wanted{Queues: s.stage.initial.Queues, Schedules: s.stage.initial.Schedules}
 	for _, t := range s.stage.initial.Topics {
 		wanted.Topics = append(wanted.Topics, initial.Topic(t))
 	}
-	s.stage.mistake = initial.Create(ctx, &wanted, s.initialConfig())
+	return wanted
 }
 
 func (s *Server) initialConfig() initial.Config {
 	client := s.Client(s.self())
 	return initial.Config{
-		Image: s.Image, Resolver: s.resolver, WaitRegistered: s.controller.WaitRegistered,
+		Image: s.Image, Resolver: s.resolver,
 		Client: client, Queues: queue.New(client), FS: s.platform.FS, DataDir: s.config.DataDir, Logger: s.logger,
 	}
 }
@@ -94,9 +108,11 @@ func (s *Server) initialMistake() error {
 // self returns the caller of the server's own requests: the first super user, if there is one.
 func (s *Server) self() access.Caller {
 	caller := access.Caller{Principal: acl.Anonymous, Host: "/127.0.0.1", ClientID: "balsa-server"}
-	if len(s.config.SuperUsers) > 0 {
-		if superUser, err := acl.ParsePrincipal(s.config.SuperUsers[0]); err == nil { // validated by config
+	inEffect := s.resolver.SuperUsers(s.Image())
+	for _, name := range slices.Concat(s.config.SuperUsers, inEffect) {
+		if superUser, err := acl.ParsePrincipal(name); err == nil && slices.Contains(inEffect, name) {
 			caller.Principal = superUser
+			break
 		}
 	}
 	return caller

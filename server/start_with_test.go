@@ -83,12 +83,12 @@ func TestEditedTopicsAndQueuesAreNamed(t *testing.T) {
 		wantWarnings(t, dir, before, nil)
 		wantWarnings(t, dir, before, nil)
 		after := Initial{
-			Topics: []Topic{{Name: "t", Partitions: 3, Configs: map[string]string{"retention.ms": "2000"}}},
+			Topics: []Topic{{Name: "t", Partitions: 3, Configs: map[string]string{"retention.ms": "500"}}},
 			Queues: []queue.Spec{{Name: "calls", Rate: "10/1m"}, {Name: "mail", Groups: []string{"a"}, PerKey: "2"}},
 		}
 		after.Queues = append(after.Queues, before.Queues[2:]...)
 		lasting := []string{
-			"alter --partitions 3 t", "--config retention.ms=2000 t", "--delete-config compression.type t",
+			"alter --partitions 3 t", "--config retention.ms=500 t", "--delete-config compression.type t",
 			"create --if-not-exists --rate=10/1m calls", "--fair=false",
 			"--visibility='30 seconds'", "--dead-letters=calls.dead",
 			"retention.ms=-1 calls", "queue.deduplication=none", "queue.deduplication.until=window",

@@ -23,7 +23,7 @@ type clusterCmd struct {
 	Demote    clusterDemoteCmd    `cmd:"" help:"Take the leaderships off a node, for maintenance."`
 	Remove    clusterRemoveCmd    `cmd:"" help:"Take a drained node out of the cluster."`
 	Recover   recovercmd.Cmd      `cmd:"" help:"Go on with the surviving disks after a majority is lost."`
-	Features  clusterFeaturesCmd  `cmd:"" help:"Show the feature levels, or raise one after an upgrade."`
+	Features  clusterFeaturesCmd  `cmd:"" help:"Show the feature levels, or raise one."`
 	Invite    clusterInviteCmd    `cmd:"" help:"Print a token with which nodes join a secure cluster."`
 	Rebalance clusterRebalanceCmd `cmd:"" help:"Spread replicas and leaders evenly over the nodes."`
 }

@@ -13,13 +13,14 @@ import (
 type clusterFeaturesCmd struct {
 	connect.Connection
 	cli.Format
-	Raise string `placeholder:"NAME=LEVEL" help:"Raise a feature to this level, such as queue.version=7."`
+	Raise string `placeholder:"NAME=LEVEL" help:"Raise a feature to this level, such as streams.version=1."`
 }
 
 // Help is shown below the flags.
 func (c *clusterFeaturesCmd) Help() string {
-	return `A feature level turns on what a release has added. It can rise when all nodes are up and support it.
-After that, a node cannot return to a release that lacks the level: see docs/upgrade.md.`
+	return `A feature level turns on what a release has added. It rises by itself once all nodes run that
+release. After that, a node cannot return to a release that lacks the level: see docs/upgrade.md.
+--raise is for a feature of Kafka that an operator has turned off.`
 }
 
 // Run lists the features, or raises one.
@@ -27,7 +28,7 @@ func (c *clusterFeaturesCmd) Run(ctx context.Context, std *cli.Streams) error {
 	name, number, _ := strings.Cut(c.Raise, "=")
 	level, err := strconv.ParseInt(number, 10, 16)
 	if c.Raise != "" && err != nil {
-		return cli.Usagef("for example --raise queue.version=7", "--raise %q is not NAME=LEVEL", c.Raise)
+		return cli.Usagef("for example --raise streams.version=1", "--raise %q is not NAME=LEVEL", c.Raise)
 	}
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {

@@ -27,8 +27,8 @@ type clusterAddCmd struct {
 // Help is shown below the flags.
 func (c *clusterAddCmd) Help() string {
 	return `Start the new nodes first, each with ` + "`balsa server --node-id N --join HOST:PEERPORT,...`" + `, which lets them join the cluster. This
-command waits for them and then moves partitions to them until all nodes have even shares. A node that was
-drained gets its share again.`
+command waits for them and then moves partitions to them until all nodes have even shares. Topics and queues
+whose replication factor nobody has chosen grow to the default. A node that was drained gets its share again.`
 }
 
 // Run waits for the nodes, ends their cordon and spreads the replicas evenly.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 	"unicode/utf16"
@@ -46,7 +47,7 @@ func TestConfigFilesAsPeopleHaveThem(t *testing.T) {
 		want := daemon.DefaultConfig()
 		test.want(&want)
 		got, err := loadConfig(write(t, test.file), nil, nil)
-		if err != nil {
+		if want.Explicit = got.Explicit; err != nil {
 			t.Errorf("%s: %v", name, err)
 		} else if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s:\ngot  %+v\nwant %+v", name, got, want)
@@ -67,5 +68,22 @@ func TestForeignVariables(t *testing.T) {
 	_, foreign, _ := daemon.EnvironmentValues(environ)
 	if want := []string{"BALSA_PORT", "BALSA_SERVICE_HOST", "BALSA_PORT_9092_TCP_PROTO", "BALSA_DATA_PORT", "BALSA_XYZZY"}; !reflect.DeepEqual(foreign, want) {
 		t.Errorf("foreign variables %v, want %v", foreign, want)
+	}
+}
+
+// A default counts as set only if somebody has written it, also after a round through --print-config.
+func TestOnlyWrittenSettingsOverruleTheCluster(t *testing.T) {
+	t.Parallel()
+	file := "secure: false\nlog-retention-ms: 7d\nsuper-users:\n"
+	for range 2 {
+		c, err := loadConfig(write(t, file), []string{"BALSA_AUTHORIZE=", "BALSA_OAUTH_ISSUER="}, nil)
+		if want := []string{"log-retention-ms", "secure"}; err != nil || !reflect.DeepEqual(c.Explicit, want) {
+			t.Fatalf("explicit are %v, want %v; %v", c.Explicit, want, err)
+		}
+		var printed strings.Builder
+		if err := printConfig(&printed, c); err != nil {
+			t.Fatal(err)
+		}
+		file = printed.String()
 	}
 }

@@ -141,10 +141,7 @@ func settingTables(t *testing.T, configs configList) map[string]string {
 	}
 	tables := map[string]*strings.Builder{}
 	defaults := reflect.ValueOf(daemon.DefaultConfig())
-	for _, field := range reflect.VisibleFields(defaults.Type()) {
-		if field.Anonymous {
-			continue
-		}
+	for _, field := range config.Fields() {
 		group := "Server"
 		if len(field.Index) > 1 {
 			group = defaults.Type().Field(field.Index[0]).Name

@@ -75,9 +75,9 @@ func otherSettings() kong.Plugins {
 		declared[daemon.FlagName(field)] = true
 	}
 	var fields []reflect.StructField
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[config.Config]()) {
+	for _, field := range config.Fields() {
 		name := daemon.SettingName(field)
-		if field.Anonymous || declared[name] {
+		if declared[name] {
 			continue
 		}
 		kind, extra := reflect.TypeFor[string](), ""
@@ -117,25 +117,35 @@ func (c *serverCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Cont
 		return errors.Join(printConfig(std.Out, cfg), initial.print(std.Out))
 	}
 	logger := daemon.NewLogger(std.Err, cfg.LogLevel, cfg.LogFormat)
-	sources.LogUnused(logger, &cfg)
+	machine := platform.OS()
+	running, err := server.WithProtections(machine, cfg)
+	if err != nil {
+		return startError(cfg, err)
+	}
+	sources.LogUnused(logger, &running)
 	for _, note := range initial.notes {
 		logger.Warn("ignored an option of the configuration", "reason", note)
 	}
 	daemon.Prepare(logger)
 	defer runtime.KeepAlive(daemon.Ballast())
-	password, err := takeSecrets(ctx, &cfg, logger)
+	password, err := takeSecrets(ctx, &running, logger)
 	if err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { daemon.TellSystemd(daemon.ServiceStops, logger) })()
-	machine := platform.OS()
 	machine.UnknownAddress = sources.GuessesAddress()
 	for {
 		err := runOnce(ctx, std, machine, cfg, initial, password, logger)
-		if !errors.Is(err, raft.ErrForgot) || ctx.Err() != nil {
+		switch {
+		case ctx.Err() != nil:
+			return err
+		case errors.Is(err, raft.ErrForgot):
+			logger.Warn("starting again as a joiner: the other nodes will rebuild this one", "data-dir", cfg.DataDir)
+		case errors.Is(err, server.ErrSettingsChanged):
+			logger.Info("starting again, to follow the settings of the cluster")
+		default:
 			return err
 		}
-		logger.Warn("starting again as a joiner: the other nodes will rebuild this one", "data-dir", cfg.DataDir)
 	}
 }
 
@@ -148,6 +158,9 @@ func runOnce(ctx context.Context, std *cli.Streams, machine platform.Platform, c
 	srv, err := server.NewOn(machine, cfg, logger)
 	if err != nil {
 		return startError(cfg, err)
+	}
+	if cfg, err = server.WithProtections(machine, cfg); err != nil {
+		return startError(cfg, errors.Join(err, srv.Close()))
 	}
 	if err := storeAdminPassword(cfg.DataDir, adminPassword); err != nil {
 		return startError(cfg, errors.Join(err, srv.Close()))
@@ -249,8 +262,16 @@ func printConfig(w io.Writer, cfg config.Config) error {
 	if err != nil {
 		return fmt.Errorf("write configuration: %w", err)
 	}
-	_, err = w.Write(text)
-	return err
+	// A file that sets these would overrule the cluster with their defaults.
+	for line := range strings.Lines(string(text)) {
+		if name, _, _ := strings.Cut(line, ":"); server.Remembers(name) && !cfg.Sets(name) {
+			line = "# " + line
+		}
+		if _, err := io.WriteString(w, line); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // greet prints the addresses and the first commands to try, if standard error is a terminal.

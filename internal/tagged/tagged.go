@@ -219,6 +219,14 @@ const (
 	// settings, as JSON by config.
 	Origins = 10021 // DescribeConfigsResponse.Resources
 
+	// ByRegistry says that the schema registry asks for its own topic. It has no value.
+	ByRegistry = 10110 // CreateTopicsRequest.Topics
+	// Settings are the cluster.Settings that a node declares.
+	Settings = 10110 // BrokerRegistrationRequest
+	// DefaultReplicas has no value in a request. In the response it is the default replication factor, for
+	// each topic that follows it: int64.
+	DefaultReplicas = 10110 // MetadataRequest, MetadataResponse.Topics
+
 	// Mirror has no value in a request. Each topic of a Metadata response that was created as a mirror
 	// then has a mirroring.Topic as JSON. Only with it does CreatePartitions add partitions to a mirror.
 	Mirror = 10100 // MetadataRequest, MetadataResponse.Topics, CreatePartitionsRequest

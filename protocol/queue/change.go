@@ -154,6 +154,9 @@ func (e *edit) apply(ctx context.Context, validateOnly bool) error {
 	q, name := e.queues, e.queue.name
 	if letters := e.configs.Group[ConfigDeadLetters]; letters != "" {
 		spec := Spec{Name: name, Partitions: int32(len(e.queue.partitions)), Replicas: int16(e.queue.replicas())}
+		if e.queue.defaultReplicas {
+			spec.Replicas = 0
+		}
 		if err := (&creation{Queues: q, spec: spec}).ensureDeadLetters(ctx, letters, validateOnly); err != nil {
 			return err
 		}

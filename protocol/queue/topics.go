@@ -44,6 +44,7 @@ type topic struct {
 	partitions []kmsg.MetadataResponseTopicPartition // in their order
 	// isQueue is valid if toldQueue is true. Kafka's brokers, and older ones of balsa, do not tell.
 	isQueue, toldQueue bool
+	defaultReplicas    bool // it follows the default replication factor
 	placement          queueing.Placement
 	authorized         int32 // the client's operations, if lookUp has asked for them: see allows
 }
@@ -160,6 +161,7 @@ func (q *Queues) metadata(ctx context.Context, req *kmsg.MetadataRequest) (*kmsg
 func newMetadataRequest() *kmsg.MetadataRequest {
 	req := kmsg.NewPtrMetadataRequest()
 	req.UnknownTags.Set(protocol.TagWantIsQueue, nil)
+	req.UnknownTags.Set(tagged.DefaultReplicas, nil)
 	return req
 }
 
@@ -168,7 +170,7 @@ func topicOf(name string, t *kmsg.MetadataResponseTopic) topic {
 	isQueue, told := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue)
 	return topic{
 		name: name, id: t.TopicID, partitions: t.Partitions, isQueue: isQueue == 1, toldQueue: told,
-		authorized: t.AuthorizedOperations,
+		authorized: t.AuthorizedOperations, defaultReplicas: protocol.HasTag(&t.UnknownTags, tagged.DefaultReplicas),
 		placement: queueing.Placement{
 			Partitions: len(t.Partitions), Content: protocol.HasTag(&t.UnknownTags, tagged.Gather),
 			Keyless: protocol.HasTag(&t.UnknownTags, tagged.GatherAll),

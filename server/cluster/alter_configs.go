@@ -120,7 +120,7 @@ func (d *Decider) incrementalAlterConfigs(img *Image, req *kmsg.IncrementalAlter
 	queues := newAlterations()
 	for r, times := range eachOnce(req.Resources, keyOf) {
 		queues.named = r.Configs
-		next := func(res resource) (map[string]string, *failure) { return d.applyOperations(res, r.Configs) }
+		next := func(res resource) (map[string]string, *failure) { return d.applyOperations(img, res, r.Configs) }
 		changes, f := d.alter(img, keyOf(r), times, &r.UnknownTags, queues, next)
 		records = append(records, changes...)
 		answer := kmsg.NewIncrementalAlterConfigsResponseResource()
@@ -292,7 +292,9 @@ func duplicateKey() *failure {
 }
 
 // applyOperations returns the configs of a resource after the operations of a request.
-func (d *Decider) applyOperations(res resource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) (map[string]string, *failure) {
+func (d *Decider) applyOperations(
+	img *Image, res resource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig,
+) (map[string]string, *failure) {
 	configs := make(map[string]string, len(res.set)+len(ops))
 	maps.Copy(configs, res.set)
 	named := make(map[string]bool, len(ops))
@@ -317,7 +319,7 @@ func (d *Decider) applyOperations(res resource, ops []kmsg.IncrementalAlterConfi
 			configs[op.Name] = *op.Value
 			continue
 		}
-		list, f := d.editList(res, op)
+		list, f := d.editList(img, res, op)
 		if f != nil {
 			return nil, f
 		}
@@ -328,7 +330,9 @@ func (d *Decider) applyOperations(res resource, ops []kmsg.IncrementalAlterConfi
 
 // editList appends to a LIST config or subtracts from it. If the config is not set, it starts with
 // the default.
-func (d *Decider) editList(res resource, op kmsg.IncrementalAlterConfigsRequestResourceConfig) (string, *failure) {
+func (d *Decider) editList(
+	img *Image, res resource, op kmsg.IncrementalAlterConfigsRequestResourceConfig,
+) (string, *failure) {
 	if res.scope == ScopeBroker {
 		if f := checkDynamic(op.Name); f != nil {
 			return "", f
@@ -343,7 +347,7 @@ func (d *Decider) editList(res resource, op kmsg.IncrementalAlterConfigsRequestR
 	}
 	current, set := res.set[op.Name]
 	if !set {
-		current = d.resolver.unsetValue(def)
+		current = d.resolver.unsetValue(img, def)
 	}
 	items, edits := splitList(current), splitList(*op.Value)
 	if op.Op == kmsg.IncrementalAlterConfigOpAppend {

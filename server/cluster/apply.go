@@ -45,6 +45,7 @@ type builder struct {
 	ownSCRAM           bool
 	ownSCRAMOf         map[string]bool
 	ownTokens          bool
+	ownSettings        bool
 	ownOwners          bool
 	ownOwnersOf        map[string]bool
 }
@@ -115,6 +116,25 @@ func (b *builder) apply(r Record) {
 		change(b.image.Owners, b.ownOwnersOf, r.group, r.key, r.owner)
 	case routingChanged:
 		b.image.Routing = b.image.Routing.Apply(r.change)
+	default:
+		b.applySetting(r)
+	}
+}
+
+// applySetting applies the records of ReleaseLevel.
+func (b *builder) applySetting(r Record) {
+	switch r := r.(type) {
+	case settingsSet:
+		own(&b.image.Settings, &b.ownSettings)
+		if b.image.Settings[r.node] = r.values; len(r.values) == 0 {
+			delete(b.image.Settings, r.node)
+		}
+	case defaultReplicasSet:
+		for _, id := range r.topics {
+			next := *b.topic(id)
+			next.DefaultReplicas = r.follows
+			b.put(&next)
+		}
 	default:
 		invariant.Check(false, "unknown record %T", r)
 	}

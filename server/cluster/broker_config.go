@@ -57,7 +57,7 @@ func (d *Decider) checkCleaner(img *Image, broker raft.NodeID, configs map[strin
 				return mustNumber(name, v)
 			}
 		}
-		return mustNumber(name, d.resolver.unsetValue(brokerConfigs.byName[name]))
+		return mustNumber(name, d.resolver.unsetValue(img, brokerConfigs.byName[name]))
 	}
 	_, threads := configs[configCleanerThreads]
 	_, buffer := configs[configCleanerBuffer]

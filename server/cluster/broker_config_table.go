@@ -38,7 +38,10 @@ func generalConfigs() []staticConfig {
 		{"broker.rack", typeString, func(c *config.Config) string { return c.Rack }, "The broker's rack. The replicas of a partition are spread over racks."},
 		{"connections.max.idle.ms", typeLong, func(c *config.Config) string { return millis(c.ConnectionsMaxIdle) }, "The time in ms without a request after which a connection is closed."},
 		{"controller.quorum.voters", typeList, func(c *config.Config) string { return peerList(c.Peers) }, "The initial brokers, each as id@host:port of its peer listener."},
-		{"default.replication.factor", typeInt, func(c *config.Config) string { return number(DefaultReplication(c)) }, "The replication factor of a new topic, if the request does not give one."},
+		{
+			configReplication, typeInt, func(c *config.Config) string { return number(max(c.Replication, 1)) },
+			"The replication factor of a new topic, if the request does not give one.",
+		},
 		{"delete.topic.enable", typeBool, func(c *config.Config) string { return strconv.FormatBool(c.DeleteTopics) }, "Whether topics can be deleted."},
 		{"fetch.max.bytes", typeInt, func(c *config.Config) string { return number(c.FetchMaxBytes) }, "The largest answer to a fetch, in bytes."},
 		{"group.initial.rebalance.delay.ms", typeInt, func(c *config.Config) string { return millis(c.InitialRebalanceDelay) }, "How long, in ms, a new consumer group waits for more members before its first assignment."},
@@ -93,17 +96,6 @@ func settingDefaults(c *config.Config) map[string]string {
 		"message.max.bytes":                    number(c.MaxMessageBytes),
 		"min.insync.replicas":                  number(c.MinInsyncReplicas),
 	}
-}
-
-// DefaultReplication returns the replication factor of topics that are created without one.
-func DefaultReplication(c *config.Config) int16 {
-	if c.Replication > 0 {
-		return c.Replication
-	}
-	if c.Join != "" && len(c.Peers) == 0 {
-		return 3 // the configuration of a broker that joined a cluster does not tell how many brokers there are
-	}
-	return int16(min(3, len(c.Brokers())))
 }
 
 func staticBrokerDefs() []ConfigDef {

@@ -44,11 +44,13 @@ func declarations(topic TopicID) map[string][]declared {
 		"Features":     {{grow: FeatureSet{}, fixed: "SupportedFeatures"}},
 		"Brokers":      {{grow: BrokerRegistered{}, fixed: byBroker}},
 		"Unregistered": {{grow: BrokerUnregistered{}, fixed: byBroker}},
+		"Settings":     {{grow: settingsSet{}, fixed: byBroker}},
 		"TopicsByName": {{fixed: "an index of Topics"}},
 		"Topics": {
 			{bound: bounds.Replicas, grow: TopicCreated{Topic{ID: TopicID{7}, Name: "new", Partitions: partitions}}},
 			{bound: bounds.Replicas, grow: PartitionsAdded{Topic: topic, First: 1, Partitions: partitions}},
 			{bound: bounds.TopicConfigs, grow: ConfigChanged{Scope: ScopeTopic, Topic: topic, Value: new("1")}},
+			{grow: defaultReplicasSet{}, fixed: "a flag of the topic"},
 			{grow: PartitionChanged{}, fixed: "one replica for each broker"},
 		},
 		"BrokerConfigs": {{fixed: "brokerConfigs for each broker"}},

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"balsa/raft"
+
 	"balsa/internal/distinct"
 )
 
@@ -99,8 +101,10 @@ func ChangedNames(before, after *Image) (names []string, known bool) {
 	return names, false
 }
 
-// SameBrokerConfigs reports whether all dynamic broker configs are equal in both images. If not,
-// the effective configuration of any topic may differ.
+// SameBrokerConfigs reports whether the dynamic broker configs and the cluster settings are equal in
+// both images. If not, the effective configuration of any topic may differ.
 func SameBrokerConfigs(a, b *Image) bool {
-	return maps.EqualFunc(a.BrokerConfigs, b.BrokerConfigs, maps.Equal)
+	perBroker := len(a.BrokerConfigs) > 0 && len(a.Brokers) != len(b.Brokers) // see topicDefault
+	return maps.EqualFunc(a.BrokerConfigs, b.BrokerConfigs, maps.Equal) && !perBroker &&
+		a.remembers() == b.remembers() && maps.Equal(a.Settings[raft.NoNode], b.Settings[raft.NoNode])
 }

@@ -41,6 +41,15 @@ var goldenRecords = []struct {
 		}},
 		"03 01 20 09000000000000000000000000000000 0174 02 02 02 04 01 04 02 0161 00 0162 0132",
 	},
+	{
+		"topic with the default replicas",
+		TopicCreated{Topic{
+			ID: TopicID{9}, Name: "t", Partitions: []Partition{{Replicas: []raft.NodeID{1}}}, DefaultReplicas: true,
+		}},
+		"03 02 16 09000000000000000000000000000000 0174 01 01 02 00",
+	},
+	{"default replicas", defaultReplicasSet{[]TopicID{{9}}, true}, "14 01 12 01 09000000000000000000000000000000 01"},
+	{"settings", settingsSet{raft.NoNode, Settings{"b": "2", "a": ""}}, "13 01 09 01 02 0161 00 0162 0132"},
 	{"topic deleted", TopicDeleted{TopicID{15: 7}}, "04 01 10 00000000000000000000000000000007"},
 	{
 		"partitions",

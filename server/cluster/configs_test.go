@@ -364,7 +364,7 @@ func TestConfigLevels(t *testing.T) {
 		}
 	}
 	check(604_800_000, kmsg.ConfigSourceDefaultConfig, 1)
-	w.config.RetentionMs = 1
+	w.startAll(retains(1))
 	check(1, kmsg.ConfigSourceStaticBrokerConfig, 2)
 	w.alter(onBroker, "", "log.retention.ms=2")
 	check(2, kmsg.ConfigSourceDynamicDefaultBrokerConfig, 3)
@@ -372,9 +372,9 @@ func TestConfigLevels(t *testing.T) {
 	check(3, kmsg.ConfigSourceDynamicBrokerConfig, 4)
 	w.alter(onTopic, "t", "retention.ms=4")
 	check(4, kmsg.ConfigSourceDynamicTopicConfig, 5)
-	w.config.NodeID = 2 // the configs of broker 1 do not apply to another broker
+	w.config.NodeID = 2 // broker 1 keeps more, so its config counts for another broker too
 	w.alter(onTopic, "t", "-retention.ms")
-	check(2, kmsg.ConfigSourceDynamicDefaultBrokerConfig, 3)
+	check(3, kmsg.ConfigSourceDynamicBrokerConfig, 4)
 }
 
 func TestShareOffsetReset(t *testing.T) {

@@ -93,14 +93,17 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 	if f != nil {
 		return nil, f
 	}
-	return &Topic{ID: d.newTopicID(img), Name: t.Topic, Partitions: partitions, Configs: configs}, nil
+	return &Topic{
+		ID: d.newTopicID(img), Name: t.Topic, Partitions: partitions, Configs: configs,
+		DefaultReplicas: img.remembers() && t.ReplicationFactor == -1 && len(t.ReplicaAssignment) == 0,
+	}, nil
 }
 
 // creationWork returns the cost of checking and placing a topic, whether it is accepted or not.
 func (d *Decider) creationWork(c *creation, t *kmsg.CreateTopicsRequestTopic) int64 {
 	n, partitions := topicWork, max(int(t.NumPartitions), len(t.ReplicaAssignment))
 	if partitions <= 0 {
-		partitions = int(d.Config.NumPartitions)
+		partitions = d.resolver.numPartitions(c.img)
 	}
 	if partitions <= c.left { // more are refused at once
 		n += partitions * partitionWork
@@ -135,7 +138,7 @@ func (d *Decider) placeReplicas(c *creation, t *kmsg.CreateTopicsRequestTopic) (
 	img := c.img
 	n, factor := int(t.NumPartitions), int(t.ReplicationFactor)
 	if n == -1 {
-		n = int(d.Config.NumPartitions)
+		n = d.resolver.numPartitions(img)
 	}
 	if factor == -1 {
 		factor = d.defaultReplication(img)
@@ -157,10 +160,7 @@ func (d *Decider) placeReplicas(c *creation, t *kmsg.CreateTopicsRequestTopic) (
 // it is configured, it follows from the current size of the cluster. So it does not depend on which
 // node decides, nor on the number of initial brokers.
 func (d *Decider) defaultReplication(img *Image) int {
-	if d.Config.Replication > 0 {
-		return int(d.Config.Replication)
-	}
-	return min(3, len(d.knownBrokers(img)))
+	return d.resolver.DefaultReplicas(img, len(d.knownBrokers(img)))
 }
 
 func tooManyPartitions() *failure {
@@ -264,7 +264,11 @@ func (d *Decider) Bootstrap(img *Image) []Record {
 	var records []Record
 	if img.ClusterID == "" {
 		records = append(records, ClusterIDSet{ID: TopicID(d.uuid()).String()})
-		records = append(records, bootstrapFeatures(d.Config.Authorize)...)
+		records = append(records, bootstrapFeatures(d.Config.HoldUpgrade)...)
+		if !d.Config.HoldUpgrade {
+			own := map[raft.NodeID]Settings{raft.NodeID(d.Config.NodeID): d.Declared}
+			records = append(records, d.declare(img, own)...)
+		}
 	}
 	if img.Topics[CoordinatorTopic] == nil {
 		bare := *img

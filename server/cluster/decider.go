@@ -36,6 +36,8 @@ const maxRemovalBytes = 64 << 20
 // is not safe for concurrent use.
 type Decider struct {
 	Config *config.Config
+	// Declared are the cluster settings of this node. They do not change.
+	Declared Settings
 	// Brokers are the ids of the initial brokers. They may get replicas before they have
 	// registered.
 	Brokers []raft.NodeID
@@ -65,7 +67,10 @@ func NewDecider(c *config.Config, alive func(raft.NodeID) bool, random *rand.Ran
 	for _, id := range c.Brokers() {
 		brokers = append(brokers, raft.NodeID(id))
 	}
-	return &Decider{Config: c, Brokers: brokers, Alive: alive, Rand: random, Now: time.Now, Secret: secret, resolver: NewResolver(c)}
+	return &Decider{
+		Config: c, Declared: Declared(c), Brokers: brokers, Alive: alive, Rand: random, Now: time.Now, Secret: secret,
+		resolver: NewResolver(c),
+	}
 }
 
 func secret(n int) []byte {

@@ -127,9 +127,9 @@ func (d *Decider) topicToDelete(img *Image, version int16, w *kmsg.DeleteTopicsR
 	hasID := w.TopicID != [16]byte{}
 	t := wantedTopic(img, *w)
 	switch {
-	case !d.Config.DeleteTopics && version < 3:
+	case !d.resolver.deletesTopics(img) && version < 3:
 		return TopicID{}, failf(kerr.InvalidRequest, "Topic deletion is disabled.")
-	case !d.Config.DeleteTopics:
+	case !d.resolver.deletesTopics(img):
 		return TopicID{}, failf(kerr.TopicDeletionDisabled, "Topic deletion is disabled.")
 	case w.Topic != nil && hasID:
 		return TopicID{}, failf(kerr.InvalidRequest, "You may not specify both topic name and topic id.")

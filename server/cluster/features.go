@@ -71,12 +71,13 @@ type Feature struct {
 func SupportedFeatures() []Feature {
 	return []Feature{
 		{FeatureArchive, 0, 1, 0},
+		{FeatureRelease, 0, ReleaseLevel, ReleaseLevel},
 		{FeatureGroup, 0, 1, 1},
 		{FeatureMetadata, 7, 30, 30},
-		{featureMirror, 0, 1, 0},
+		{featureMirror, 0, 1, 1},
 		{FeatureQueue, 0, queueing.SourcesLevel, queueing.SourcesLevel},
-		{registering.Feature, 0, 1, 0},
-		{FeatureSecurity, 0, OwnersLevel, 1},
+		{registering.Feature, 0, 1, 1},
+		{FeatureSecurity, 0, OwnersLevel, OwnersLevel},
 		{FeatureShare, 0, 1, 1},
 		{FeatureStreams, 0, 1, 1},
 		{FeatureTransaction, 0, 2, 2},
@@ -112,7 +113,7 @@ func Unsupported(features []Feature, name string, level int16) string {
 type OldBroker struct {
 	ID      raft.NodeID
 	Feature string
-	Reason  string // in the words of Unsupported, or why it is unknown what the broker supports
+	Reason  string // in the words of Unsupported
 }
 
 // failure returns the answer to a request that needs the feature.
@@ -212,15 +213,11 @@ func (img *Image) Feature(name string) int16 {
 // Deprecated: they do at every level.
 func (img *Image) ChecksDeliveries() bool { return img.Feature(FeatureQueue) >= 2 }
 
-// bootstrapFeatures returns the records with the features of a new cluster. Only a cluster that
-// enforces ACLs needs owners.
-func bootstrapFeatures(authorize bool) []Record {
+// bootstrapFeatures returns the records with the features of a new cluster.
+func bootstrapFeatures(holdUpgrade bool) []Record {
 	var records []Record
 	for _, f := range SupportedFeatures() {
-		if authorize && f.Name == FeatureSecurity {
-			f.Default = OwnersLevel
-		}
-		if f.Default > 0 {
+		if f.Default > 0 && (f.Name != FeatureRelease || !holdUpgrade) {
 			records = append(records, FeatureSet{Name: f.Name, Level: f.Default})
 		}
 	}
@@ -305,6 +302,9 @@ func (d *Decider) checkFeature(img *Image, u kmsg.UpdateFeaturesRequestFeatureUp
 		return refuse("Local controller %d %s", d.Config.NodeID, reason)
 	}
 	current := img.Feature(u.Feature)
+	if u.Feature == FeatureRelease && u.MaxVersionLevel != current {
+		return refuse("It rises by itself once all nodes run this release without the setting hold-upgrade.")
+	}
 	if u.MaxVersionLevel >= current {
 		return nil
 	}

@@ -18,6 +18,9 @@ func TestFeatureLevelsAreDocumented(t *testing.T) {
 			return strings.Contains(string(page), fmt.Sprintf("\n| `%s=%v` |", f.Name, levels))
 		}
 		first := max(f.Min, 1)
+		if f.Name == FeatureRelease {
+			first = f.Max // its levels are the numbers of releases
+		}
 		for level := first; level <= f.Max; level++ {
 			if !hasRow(level) && !hasRow(fmt.Sprintf("%d..%d", first, f.Max)) {
 				t.Errorf("docs/upgrade.md has no row for %s=%d", f.Name, level)

@@ -66,6 +66,10 @@ func (h *history) note(img *Image, r Record) {
 		} else if r.Scope == ScopeGroup {
 			h.names = appendOther(h.names, r.Group)
 		}
+	case defaultReplicasSet:
+		for _, id := range r.topics {
+			topic(id)
+		}
 	case ownerChanged:
 		h.names = appendOther(h.names, r.group)
 	case routingChanged:

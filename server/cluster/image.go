@@ -61,6 +61,8 @@ type Topic struct {
 	Name       string
 	Partitions []Partition
 	Configs    map[string]string // only explicitly set ones
+	// DefaultReplicas says that nobody has chosen a replication factor, so the topic follows the default.
+	DefaultReplicas bool
 }
 
 // Image is the cluster metadata at one point of the metadata log. It is immutable: Apply returns a
@@ -85,6 +87,8 @@ type Image struct {
 	Tokens       map[string]DelegationToken          // by id; includes expired ones, until they are removed
 	// Owners has the users for whom the broker acts on the holds and routes of groups, by group.
 	Owners map[string]map[owner.Key]owner.Owner
+	// Settings has the cluster settings that each node declares, and under raft.NoNode those in effect.
+	Settings map[raft.NodeID]Settings
 	// Routing has the exchanges, bindings, declared queues and consumers of AMQP.
 	Routing routing.Topology
 
@@ -107,6 +111,7 @@ func NewImage() *Image {
 		ACLs:          new(acl.Set),
 		SCRAM:         map[string]map[int8]SCRAMCredential{},
 		Tokens:        map[string]DelegationToken{},
+		Settings:      map[raft.NodeID]Settings{},
 		Owners:        map[string]map[owner.Key]owner.Owner{},
 	}
 }

@@ -72,6 +72,7 @@ func TestDefaultPolicyMakesNoMirrorAQueue(t *testing.T) {
 
 func TestFirstMirrorRaisesItsFeature(t *testing.T) {
 	w := newWorld(t, 1)
+	w.apply([]Record{FeatureSet{Name: featureMirror}})
 	req := &kmsg.CreateTopicsRequest{
 		Topics: []kmsg.CreateTopicsRequestTopic{topicRequest("m", 1, 1, mirroring.ConfigSource, someSource)},
 	}

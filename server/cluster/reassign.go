@@ -28,6 +28,10 @@ func (d *Decider) alterPartitionReassignments(img *Image, req *kmsg.AlterPartiti
 			if record != nil {
 				records = append(records, *record)
 				now.apply(*record)
+				if chosen, ok := d.choosesReplicas(&now.image, record, rp.Replicas); ok {
+					records = append(records, chosen)
+					now.apply(chosen)
+				}
 			}
 			answer := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			answer.Partition, answer.ErrorCode, answer.ErrorMessage = rp.Partition, f.code(), f.text()
@@ -36,6 +40,14 @@ func (d *Decider) alterPartitionReassignments(img *Image, req *kmsg.AlterPartiti
 		resp.Topics = append(resp.Topics, topic)
 	}
 	return Decision{Records: records, Response: resp}
+}
+
+// choosesReplicas returns the record by which a topic stops following the default replication factor, if
+// a reassignment asks for fewer replicas than a partition had, or for more than the default.
+func (d *Decider) choosesReplicas(img *Image, r *PartitionChanged, asked []int32) (record Record, ok bool) {
+	had := len(r.Partition.Original())
+	chooses := asked != nil && (len(asked) < had || len(asked) > max(had, d.defaultReplication(img)))
+	return defaultReplicasSet{topics: []TopicID{r.Topic}}, chooses && img.Topics[r.Topic].DefaultReplicas
 }
 
 // reassign returns the record that starts a reassignment to replicas, or cancels one if replicas is

@@ -38,6 +38,10 @@ const (
 
 	// Written only with RoutingLevel.
 	kindRoutingChanged recordKind = 18
+
+	// Written only with ReleaseLevel.
+	kindSettingsSet        recordKind = 19
+	kindDefaultReplicasSet recordKind = 20
 )
 
 // ClusterIDSet sets the id of the cluster. The first leader does that, once.

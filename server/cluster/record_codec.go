@@ -15,6 +15,9 @@ const recordVersion = 1
 // security, it is written only with security.version 1.
 const endpointsVersion = 2
 
+// defaultReplicasVersion is the layout version of a TopicCreated with Topic.DefaultReplicas.
+const defaultReplicasVersion = 2
+
 // layout is a Record with its encoding. fields writes the record's body, or reads the body into a
 // copy of the receiver. It returns the record.
 type layout interface{ fields(f *wire.Fields) Record }
@@ -23,6 +26,9 @@ type layout interface{ fields(f *wire.Fields) Record }
 func layoutOf(kind recordKind, version byte) layout {
 	if kind == kindBrokerRegistered && version == endpointsVersion {
 		return brokerWithEndpoints{}
+	}
+	if kind == kindTopicCreated && version == defaultReplicasVersion {
+		return topicWithDefaultReplicas{}
 	}
 	layouts := [...]layout{
 		kindClusterIDSet:         ClusterIDSet{},
@@ -43,6 +49,8 @@ func layoutOf(kind recordKind, version byte) layout {
 		kindTokenDeleted:         TokenDeleted{},
 		kindOwnerChanged:         ownerChanged{},
 		kindRoutingChanged:       routingChanged{},
+		kindSettingsSet:          settingsSet{},
+		kindDefaultReplicasSet:   defaultReplicasSet{},
 	}
 	if version != recordVersion || int(kind) >= len(layouts) {
 		return nil
@@ -53,6 +61,9 @@ func layoutOf(kind recordKind, version byte) layout {
 func versionOf(r Record) byte {
 	if b, ok := r.(BrokerRegistered); ok && len(b.Broker.Endpoints) > 0 {
 		return endpointsVersion
+	}
+	if created, ok := r.(TopicCreated); ok && created.Topic.DefaultReplicas {
+		return defaultReplicasVersion
 	}
 	return recordVersion
 }
@@ -71,8 +82,8 @@ func appendRecords(dst []byte, records []Record) []byte {
 		l, ok := r.(layout)
 		invariant.Check(ok, "unknown record %T", r)
 		version := versionOf(r)
-		if version == endpointsVersion {
-			l = brokerWithEndpoints(r.(BrokerRegistered))
+		if b, ok := r.(BrokerRegistered); ok && version == endpointsVersion {
+			l = brokerWithEndpoints(b)
 		}
 		body.B = body.B[:0]
 		l.fields(f)

@@ -10,6 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/tagged"
+	"balsa/internal/wire"
+	"balsa/protocol"
 	"balsa/raft"
 )
 
@@ -62,6 +65,27 @@ func RegistrationRequest(b Broker, clusterID string) (*kmsg.BrokerRegistrationRe
 	return req, nil
 }
 
+// Declare adds the cluster settings that a node declares to its registration.
+func Declare(req *kmsg.BrokerRegistrationRequest, declared Settings) {
+	req.UnknownTags.Set(tagged.Settings, wire.Append(nil, &declared))
+}
+
+// Fields implements wire.Message.
+func (s *Settings) Fields(f *wire.Fields) { f.StringMap((*map[string]string)(s)) }
+
+// registerSettings returns the records for the settings in a registration.
+func (d *Decider) registerSettings(img *Image, req *kmsg.BrokerRegistrationRequest) ([]Record, error) {
+	founding := img.ClusterID == "" && !d.Config.HoldUpgrade // Bootstrap is about to set the level
+	if !img.remembers() && !founding || !protocol.HasTag(&req.UnknownTags, tagged.Settings) {
+		return nil, nil
+	}
+	var declared Settings
+	if err := wire.Decode(protocol.BytesTag(&req.UnknownTags, tagged.Settings), &declared); err != nil {
+		return nil, err
+	}
+	return d.declare(img, map[raft.NodeID]Settings{raft.NodeID(req.BrokerID): declared}), nil
+}
+
 // supportsFinalized reports whether a broker that wants to register supports the features of the
 // cluster. It could not read the records of the others.
 func supportsFinalized(img *Image, req *kmsg.BrokerRegistrationRequest) bool {
@@ -96,16 +120,18 @@ func (d *Decider) registerBroker(img *Image, req *kmsg.BrokerRegistrationRequest
 			b.Endpoints = append(b.Endpoints, Endpoint{Name: name, Host: l.Host, Port: int32(l.Port), Protocol: SecurityProtocol(l.SecurityProtocol)})
 		}
 	}
+	settings, err := d.registerSettings(img, req)
 	switch {
 	case req.ClusterID != "" && img.ClusterID != "" && req.ClusterID != img.ClusterID:
 		resp.ErrorCode = kerr.InconsistentClusterID.Code
-	case b.ID < 0 || b.Host == "" || b.Port == 0:
+	case b.ID < 0 || b.Host == "" || b.Port == 0 || err != nil:
 		resp.ErrorCode = kerr.InvalidRegistration.Code
 	case !supportsFinalized(img, req):
 		resp.ErrorCode = kerr.UnsupportedVersion.Code
 	case reflect.DeepEqual(img.Brokers[b.ID], b):
+		return Decision{Records: settings, Response: resp}
 	default:
-		return Decision{Records: []Record{BrokerRegistered{b}}, Response: resp}
+		return Decision{Records: append([]Record{BrokerRegistered{b}}, settings...), Response: resp}
 	}
 	return Decision{Response: resp}
 }

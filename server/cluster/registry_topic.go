@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/registering"
+	"balsa/internal/tagged"
+	"balsa/protocol"
 )
 
 // This file protects the log of the schema registry. Its replicas can be moved like any others.
@@ -15,7 +17,9 @@ import (
 func (d *Decider) registryTopicRequest(
 	img *Image, asked *kmsg.CreateTopicsRequestTopic,
 ) (*kmsg.CreateTopicsRequestTopic, *failure) {
-	if img.Feature(registering.Feature) == 0 || len(asked.Configs) > 0 {
+	// A node of the last release does not send the tag.
+	foreign := img.remembers() && !protocol.HasTag(&asked.UnknownTags, tagged.ByRegistry)
+	if img.Feature(registering.Feature) == 0 || foreign || len(asked.Configs) > 0 {
 		return nil, failf(kerr.InvalidRequest,
 			"Topic '%s' cannot be created: the name is reserved for the schema registry.", asked.Topic)
 	}

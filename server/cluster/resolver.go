@@ -15,19 +15,25 @@ import (
 type Resolver struct {
 	node   raft.NodeID
 	static map[string]string // by Kafka's names: the static broker configs that differ from their defaults
+	// declared has this node's cluster settings.
+	declared       Settings
+	initialBrokers int
 	// tiersAll makes topics tiered unless they say otherwise: see config.Archive.ArchiveAfter.
 	tiersAll bool
 }
 
 // NewResolver returns the resolver of the broker with the configuration c.
 func NewResolver(c *config.Config) *Resolver {
-	r := &Resolver{node: raft.NodeID(c.NodeID), static: map[string]string{}, tiersAll: c.ArchiveAfter > 0}
-	values := staticDefaults(c)
-	for _, s := range staticConfigs() {
-		values[s.name] = s.value(c)
+	r := &Resolver{
+		node: raft.NodeID(c.NodeID), static: map[string]string{}, declared: Declared(c), tiersAll: c.ArchiveAfter > 0,
+		initialBrokers: len(c.Brokers()),
 	}
-	for name, value := range values {
-		if value != brokerConfigs.byName[name].Default {
+	for name, value := range settingValues(c) {
+		standard, shared := settingDefault[name]
+		if !shared {
+			standard = brokerConfigs.byName[name].Default
+		}
+		if value != standard {
 			r.static[name] = value
 		}
 	}
@@ -53,12 +59,7 @@ func (r *Resolver) topicValue(img *Image, t *Topic, name string) string {
 	}
 	d := topicConfigs.byName[name]
 	if d.Broker != "" {
-		for _, node := range [...]raft.NodeID{r.node, raft.NoNode} {
-			if v, ok := img.BrokerConfigs[node][d.Broker]; ok {
-				return v
-			}
-		}
-		if v, ok := r.static[d.Broker]; ok {
+		if v, ok := r.topicDefault(img, d.Broker); ok {
 			return v
 		}
 	}
@@ -82,7 +83,11 @@ func (r *Resolver) topicLevels(img *Image, t *Topic, d *ConfigDef) []level {
 	if d.Broker == "" {
 		return append(levels, level{value: d.Default, source: kmsg.ConfigSourceDefaultConfig})
 	}
-	return append(levels, r.brokerLevels(img, brokerConfigs.byName[d.Broker])...)
+	ofBroker := r.brokerLevels(img, brokerConfigs.byName[d.Broker])
+	if v, ok := r.topicDefault(img, d.Broker); ok && v != ofBroker[0].value { // another broker's is safer
+		levels = append(levels, level{value: v, source: kmsg.ConfigSourceDynamicBrokerConfig})
+	}
+	return append(levels, ofBroker...)
 }
 
 // brokerLevels returns the values of a config of this broker on all levels, the effective one
@@ -95,7 +100,12 @@ func (r *Resolver) brokerLevels(img *Image, d *ConfigDef) []level {
 	if v, ok := img.BrokerConfigs[raft.NoNode][d.Name]; ok {
 		levels = append(levels, level{name: d.Name, value: v, source: kmsg.ConfigSourceDynamicDefaultBrokerConfig})
 	}
-	if v, ok := r.static[d.Name]; ok {
+	v, ok := r.staticValue(img, d.Name)
+	if d.Name == configReplication && !ok {
+		v = strconv.Itoa(r.DefaultReplicas(img, max(len(img.Brokers), r.initialBrokers)))
+		ok = v != d.Default
+	}
+	if ok {
 		levels = append(levels, level{name: d.Name, value: v, source: kmsg.ConfigSourceStaticBrokerConfig})
 	}
 	last := level{name: d.Name, value: d.Default, source: kmsg.ConfigSourceDefaultConfig}
@@ -155,12 +165,12 @@ func metricsLevels(img *Image, subscription string, d *ConfigDef) []level {
 }
 
 // unsetValue returns the value of a config without its dynamic levels.
-func (r *Resolver) unsetValue(d *ConfigDef) string {
+func (r *Resolver) unsetValue(img *Image, d *ConfigDef) string {
 	name := d.Name
 	if d.Broker != "" {
 		name = d.Broker
 	}
-	if v, ok := r.static[name]; ok {
+	if v, ok := r.staticValue(img, name); ok {
 		return v
 	}
 	return d.Default

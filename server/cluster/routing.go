@@ -40,7 +40,7 @@ func routingRecords(changes []routing.Change) []Record {
 func (r *Resolver) Routing(img *Image) routing.State {
 	config := func(topic, name string) string {
 		if d := topicConfigs.find(name); d != nil {
-			return cmp.Or(img.TopicsByName[topic].Configs[name], r.unsetValue(d))
+			return cmp.Or(img.TopicsByName[topic].Configs[name], r.unsetValue(img, d))
 		}
 		return r.GroupValue(img, topic, name)
 	}
@@ -115,7 +115,8 @@ func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequ
 // in one entry, so a failure leaves no part of it behind.
 func (d *Decider) carryOut(c *creation, op routing.Operation, plan routing.Plan) (records []Record, f *failure) {
 	if t := c.img.TopicsByName[plan.DeleteTopic]; t != nil {
-		if _, asked := op.Entry.(*routing.Queue); asked && op.Verb != routing.Expire && !d.Config.DeleteTopics {
+		if _, asked := op.Entry.(*routing.Queue); asked && op.Verb != routing.Expire &&
+			!d.resolver.deletesTopics(c.img) {
 			return nil, failf(kerr.TopicDeletionDisabled, "Topic deletion is disabled.")
 		}
 		records = c.img.topicDeletion(t)

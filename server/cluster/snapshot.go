@@ -88,6 +88,9 @@ func (img *Image) records() []Record {
 			records = append(records, QuotaChanged{Entity: entity, Key: key, Value: &v})
 		}
 	}
+	for _, node := range slices.Sorted(maps.Keys(img.Settings)) {
+		records = append(records, settingsSet{node, img.Settings[node]})
+	}
 	for e := range img.Routing.All() {
 		records = append(records, routingChanged{routing.Change{Entry: e}})
 	}
@@ -155,7 +158,7 @@ func restorable(records []Record) error {
 				return fmt.Errorf("%w: a topic's config apart from its topic", ErrCorrupt)
 			}
 		case BrokerRegistered, BrokerUnregistered, FeatureSet, QuotaChanged, ACLsCreated, SCRAMChanged, TokenSet,
-			ownerChanged, routingChanged:
+			ownerChanged, routingChanged, settingsSet:
 		default:
 			return fmt.Errorf("%w: a %T in a snapshot", ErrCorrupt, r)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/raft"
+	"balsa/server/config"
 )
 
 func creation7(topics ...kmsg.CreateTopicsRequestTopic) *kmsg.CreateTopicsRequest {
@@ -149,7 +150,7 @@ func TestCreateTopicDefaults(t *testing.T) {
 		want       int
 	}{{1, 0, 1}, {2, 0, 2}, {3, 0, 3}, {5, 0, 3}, {5, 2, 2}} {
 		w := newWorld(t, c.brokers)
-		w.config.Replication, w.config.NumPartitions = c.configured, 4
+		w.startAll(func(s *config.Config) { s.Replication, s.NumPartitions = c.configured, 4 })
 		topic := w.create("t", -1, -1)
 		if len(topic.Partitions) != 4 || len(topic.Partitions[0].Replicas) != c.want {
 			t.Errorf("%d brokers, default %d: %d partitions with %d replicas, want 4 with %d",
@@ -298,7 +299,7 @@ func TestDeleteTopicsByNameInOldVersions(t *testing.T) {
 func TestDeleteTopicsDisabled(t *testing.T) {
 	for version, code := range map[int16]int16{2: kerr.InvalidRequest.Code, 3: kerr.TopicDeletionDisabled.Code, 6: kerr.TopicDeletionDisabled.Code} {
 		w := newWorld(t, 1)
-		w.config.DeleteTopics = false
+		w.startAll(func(c *config.Config) { c.DeleteTopics = false })
 		w.create("a", 1, 1)
 		a := "a"
 		req := kmsg.NewPtrDeleteTopicsRequest()

@@ -27,5 +27,8 @@ func (d *Decider) unregisterBroker(img *Image, req *kmsg.UnregisterBrokerRequest
 	for _, key := range sortedKeys(img.BrokerConfigs[id]) {
 		records = append(records, ConfigChanged{Scope: ScopeBroker, Broker: id, Key: key})
 	}
+	if len(img.Settings[id]) > 0 {
+		records = append(records, settingsSet{node: id})
+	}
 	return Decision{Records: records, Response: resp}
 }

@@ -64,6 +64,12 @@ type Config struct {
 	LogFormat     string        `yaml:"log-format" koanf:"log-format"` // text, json
 	ShutdownGrace time.Duration `yaml:"shutdown-grace" koanf:"shutdown-grace" help:"The time that a stopping node has for handing its partitions over."`
 
+	HoldUpgrade bool `yaml:"hold-upgrade" koanf:"hold-upgrade" help:"Keeps a way back to the last release."`
+
+	// Explicit names the settings that are set although they may have their default, such as "secure". The
+	// cluster remembers some settings, and keeps its value of those that a node does not set.
+	Explicit []string `yaml:"-" koanf:"-"`
+
 	Schemas `yaml:",inline" koanf:",squash"`
 
 	Limits `yaml:",inline" koanf:",squash"`

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -57,7 +58,7 @@ type Options struct {
 	// answer a request that changes nothing in its old image.
 	Confirm func(ctx context.Context, epoch log.Epoch) error
 	// Call is peer.Peers.CallEncoded or raft.Host.Call. On every node, Serve must be registered under
-	// the number Service, and ServeFeatures under FeaturesService.
+	// the number Service, ServeFeatures under FeaturesService, and ServeProcess under ProcessService.
 	Call func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error)
 	// ClockAgreed allows the removal of expired tokens. It may be nil.
 	ClockAgreed timers.Agreement
@@ -70,8 +71,10 @@ type Options struct {
 // Controller is this node's part of the controller. All methods are safe for concurrent use.
 type Controller struct {
 	Options
-	peers    *peer.Peers   // over Options.Call
-	deciding chan struct{} // a semaphore: one decision at a time is made and replicated
+	peers     *peer.Peers   // over Options.Call
+	upgraded  chan struct{} // see Upgraded
+	upgrading sync.Once     // closes upgraded
+	deciding  chan struct{} // a semaphore: one decision at a time is made and replicated
 
 	users throttle.Gates[acl.Principal] // see awaitOwn
 }
@@ -82,7 +85,10 @@ func New(o Options) *Controller {
 	if o.Timeout == 0 {
 		o.Timeout = defaultTimeout
 	}
-	return &Controller{Options: o, peers: peer.New(peer.CallFunc(o.Call), o.Logger), deciding: make(chan struct{}, 1)}
+	return &Controller{
+		Options: o, peers: peer.New(peer.CallFunc(o.Call), o.Logger),
+		deciding: make(chan struct{}, 1), upgraded: make(chan struct{}),
+	}
 }
 
 // FromGroup returns Options.Propose for a Raft group.

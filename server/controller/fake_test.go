@@ -141,7 +141,7 @@ var fewFeatures = featureList{
 }
 
 func (f *fakeCluster) call(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
-	if service != Service && service != FeaturesService {
+	if service != Service && service != FeaturesService && service != peer.Process {
 		return nil, fmt.Errorf("service %d", service)
 	}
 	f.mu.Lock()
@@ -154,6 +154,10 @@ func (f *fakeCluster) call(ctx context.Context, to raft.NodeID, service uint8, p
 	switch {
 	case service == Service:
 		return f.node(to).Serve(ctx, 0, payload)
+	case service == peer.Process && old:
+		return nil, peer.ErrNoService
+	case service == peer.Process:
+		return peer.Encoded(ProcessService, f.node(to).ServeProcess)(ctx, 0, payload)
 	case old:
 		return peer.Encode(&fewFeatures), nil
 	}

@@ -3,7 +3,6 @@ package controller
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -84,15 +83,15 @@ func (c *Controller) findOld(ctx context.Context, brokers map[raft.NodeID]cluste
 	return found[i]
 }
 
-// askFeatures returns a broker if it does not support the raised features, and nil if it does.
+// askFeatures returns a broker if it says that it does not support the raised features. One that does not
+// answer is no obstacle: a request can raise only levels that every supported release has.
 func (c *Controller) askFeatures(ctx context.Context, broker raft.NodeID, raised []cluster.FeatureSet) *cluster.OldBroker {
 	features, err := peer.Call(ctx, c.peers, broker, featuresService, peer.Empty{})
+	if err != nil {
+		return nil
+	}
 	for _, f := range raised {
-		reason := cluster.Unsupported(features, f.Name, f.Level)
-		if err != nil {
-			reason = fmt.Sprintf("does not answer, so it may not support this feature: %v", err)
-		}
-		if reason != "" {
+		if reason := cluster.Unsupported(features, f.Name, f.Level); reason != "" {
 			return &cluster.OldBroker{ID: broker, Feature: f.Name, Reason: reason}
 		}
 	}

@@ -58,12 +58,8 @@ func TestFeatureWaitsForAllBrokers(t *testing.T) {
 			t.Errorf("a feature that broker 3 supports: %s", message)
 		}
 		f.old[3], f.hung[2] = false, true
-		if message := set(1, cluster.FeatureStreams, 1); !strings.Contains(message, "Broker 2 does not answer") || level() != 0 {
-			t.Errorf("with a broker that hangs: %q, level %d", message, level())
-		}
-		f.hung[2] = false
 		if message := set(1, cluster.FeatureStreams, 1); message != "" || level() != 1 {
-			t.Errorf("when all brokers support it: %q, level %d", message, level())
+			t.Errorf("with a broker that hangs: %q, level %d", message, level())
 		}
 	})
 }
@@ -220,9 +216,43 @@ func TestStartingBrokerIsNotTakenForAnOldOne(t *testing.T) {
 		leader.peers = network.Node(1)
 		for _, feature := range []string{cluster.FeatureShare, cluster.FeatureQueue} {
 			old := leader.askFeatures(t.Context(), 2, []cluster.FeatureSet{{Name: feature, Level: 1}})
-			if old == nil || !strings.HasPrefix(old.Reason, "does not answer") {
+			if old != nil {
 				t.Errorf("%s: %+v", feature, old)
 			}
 		}
+	})
+}
+
+// A cluster of an earlier release gets the floor although a node hangs, and the level of this release when
+// the last node agrees.
+func TestLevelsRiseByThemselves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := serving(t, 3)
+		for _, n := range f.nodes {
+			img := *n.Machine.Image()
+			img.Features = map[string]int16{cluster.FeatureQueue: 2}
+			if err := n.Machine.Restore(img.Snapshot()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		want := func(when string, floor bool, level int16) {
+			t.Helper()
+			stop := f.run(t.Context())
+			time.Sleep(2 * upgradeInterval)
+			stop()
+			img := f.node(1).Machine.Image()
+			if hasFloor := img.MissingFloor() == nil; hasFloor != floor ||
+				img.Feature(cluster.FeatureRelease) != level {
+				t.Errorf("%s: the features are %v", when, img.Features)
+			}
+		}
+		f.old[3] = true
+		want("beside a node that is too old", false, 0)
+		f.old[3], f.hung[2] = false, true
+		want("while a node hangs", true, 0)
+		f.hung[2], f.node(3).Decider.Config.HoldUpgrade = false, true
+		want("while a node holds the upgrade back", true, 0)
+		f.node(3).Decider.Config.HoldUpgrade = false
+		want("in the end", true, cluster.ReleaseLevel)
 	})
 }

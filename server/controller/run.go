@@ -14,12 +14,13 @@ import (
 	"balsa/server/cluster"
 )
 
-// Run keeps this broker registered. While this node leads, it also sets up a new cluster, and
-// removes expired delegation tokens. It returns when ctx ends.
+// Run keeps this broker registered. While this node leads, it also sets up a new cluster, raises
+// the feature levels, and removes expired delegation tokens. It returns when ctx ends.
 func (c *Controller) Run(ctx context.Context) {
-	var tokens sync.WaitGroup
-	tokens.Go(func() { c.removeTokens(ctx) })
-	defer tokens.Wait()
+	var background sync.WaitGroup
+	background.Go(func() { c.removeTokens(ctx) })
+	background.Go(func() { c.upgrade(ctx) })
+	defer background.Wait()
 	wasRegistered, removed, controlled := false, false, false
 	var endpointsTried time.Time
 	for ctx.Err() == nil {
@@ -127,6 +128,7 @@ func (c *Controller) register(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("register broker: %w", err)
 	}
+	cluster.Declare(req, c.Decider.Declared)
 	resp, err := c.Do(ctx, req)
 	if err != nil {
 		return err

@@ -82,9 +82,11 @@ func (c Config) validate() error {
 
 // environments returns the settings and callbacks for the leaders of all shards.
 func (c Config) environments() environments {
-	var expiration func() time.Duration
+	var expiration, offsetsRetention, idExpiration func() time.Duration
 	if c.Resolver != nil {
 		expiration = func() time.Duration { return c.Resolver.ProducerIDExpiry(c.Image()) }
+		offsetsRetention = func() time.Duration { return c.Resolver.OffsetsRetention(c.Image()) }
+		idExpiration = func() time.Duration { return c.Resolver.TransactionalIDExpiry(c.Image()) }
 	}
 	return environments{
 		group: group.Environment{
@@ -95,6 +97,7 @@ func (c Config) environments() environments {
 			ClockAgreed:          c.ClockAgreed,
 			CorrectTime:          c.CorrectTime,
 			ProducerIDExpiration: expiration,
+			OffsetsRetention:     offsetsRetention,
 			IsQueue:              func(topic string) bool { return c.Resolver != nil && c.Resolver.IsQueue(c.Image(), topic) },
 			GroupConfig: func(group, name string) (string, bool) {
 				if c.Resolver != nil {
@@ -113,6 +116,7 @@ func (c Config) environments() environments {
 			ProducerID:         c.ProducerIDs.Take,
 			TopicName:          func(id [16]byte) (string, bool) { return topicName(c.Image(), id) },
 			TransactionVersion: func() int8 { return int8(c.Image().Feature(cluster.FeatureTransaction)) },
+			IDExpiration:       idExpiration,
 			ClockAgreed:        c.ClockAgreed,
 			Bounds:             c.Bounds,
 			Logger:             c.Logger,

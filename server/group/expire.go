@@ -93,7 +93,11 @@ func (l *Leader) retentionOver(o Offset, base int64, now time.Time) bool {
 	if o.ExpireTime != noTime {
 		return now.UnixMilli() >= o.ExpireTime
 	}
-	return now.UnixMilli()-base >= l.env.Config.OffsetsRetention.Milliseconds()
+	retention := l.env.Config.OffsetsRetention
+	if l.env.OffsetsRetention != nil {
+		retention = l.env.OffsetsRetention()
+	}
+	return now.UnixMilli()-base >= retention.Milliseconds()
 }
 
 // DeleteOrphans deletes the offsets of deleted topics, also if a topic with the same name exists

@@ -36,6 +36,8 @@ type Environment struct {
 	// ProducerIDExpiration returns the current producer.id.expiration.ms. If it is nil, Config has
 	// the value.
 	ProducerIDExpiration func() time.Duration
+	// OffsetsRetention does the same for offsets.retention.minutes.
+	OffsetsRetention func() time.Duration
 	// GroupConfig returns a config that was set for a single group; ok is false if it was not set.
 	GroupConfig func(group, name string) (value string, ok bool)
 	// IsQueue says whether a topic has cleanup.policy=ack. If it is nil, none has.

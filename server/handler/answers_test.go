@@ -3,6 +3,7 @@ package handler
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"testing"
 	"time"
 
@@ -190,7 +191,8 @@ func TestDescribeLogDirsWithHealth(t *testing.T) {
 		t.Errorf("not asked for: %+v", h)
 	}
 	req.UnknownTags.Set(protocol.TagWantHealth, nil)
-	if h := protocol.HealthTag(&ask[*kmsg.DescribeLogDirsResponse](w, req).UnknownTags); h == nil || *h != want {
+	h := protocol.HealthTag(&ask[*kmsg.DescribeLogDirsResponse](w, req).UnknownTags)
+	if h == nil || !reflect.DeepEqual(*h, want) {
 		t.Errorf("got %+v, want %+v", h, want)
 	}
 }

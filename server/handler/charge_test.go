@@ -161,7 +161,7 @@ func TestRequestQuota(t *testing.T) {
 		if _, wait := w.answerWith(kmsg.NewPtrUpdateFeaturesRequest()); wait != 0 {
 			t.Errorf("waiting for the controller was charged: %v", wait)
 		}
-		w.broker.AutoCreate = true
+		w.broker.AutoCreate = func() bool { return true }
 		create := kmsg.NewPtrMetadataRequest()
 		create.Version, create.AllowAutoTopicCreation = 12, true
 		create.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("new")}}

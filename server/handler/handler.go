@@ -151,7 +151,7 @@ type Broker struct {
 	Markers      Markers
 	Partitions   Partitions        // LocalPartitions(manager); set it before NewDispatcher
 	Configs      *cluster.Resolver // for DescribeConfigs
-	AutoCreate   bool              // auto.create.topics.enable
+	AutoCreate   func() bool       // auto.create.topics.enable; nil: false
 	LogDir       string            // log.dirs, for DescribeLogDirs
 	// FetchMaxBytes bounds the records of one fetch, even if the client asks for more
 	// (fetch.max.bytes). A single larger batch is still sent whole (KIP-74).

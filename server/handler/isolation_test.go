@@ -78,7 +78,7 @@ func TestIsolatedBrokerRedirects(t *testing.T) {
 	} {
 		w := newWorld(t)
 		contact := w.isolate()
-		w.broker.AutoCreate, test.req.AllowAutoTopicCreation = true, true
+		w.broker.AutoCreate, test.req.AllowAutoTopicCreation = func() bool { return true }, true
 		w.control = func(kmsg.Request) (kmsg.Response, error) {
 			t.Errorf("%s: waits for a controller", test.name)
 			return nil, context.DeadlineExceeded

@@ -23,7 +23,7 @@ const operationsOmitted = math.MinInt32
 func (b *Broker) metadata(ctx context.Context, r *Request, req *kmsg.MetadataRequest) kmsg.Response {
 	unconfirmed := b.isolated() || mayDeny(b.Metadata.Image(), req) && b.confirm(ctx) != nil
 	var failed map[string]error
-	if !unconfirmed && b.AutoCreate && (req.Version < 4 || req.AllowAutoTopicCreation) {
+	if !unconfirmed && (req.Version < 4 || req.AllowAutoTopicCreation) && b.AutoCreate != nil && b.AutoCreate() {
 		failed = b.createMissing(ctx, r, req.Topics)
 	}
 	resp := b.describeTopics(b.imageFor(r), req, failed)
@@ -186,6 +186,10 @@ func (b *Broker) metadataTopic(img *cluster.Image, t *cluster.Topic, req *kmsg.M
 	mt.AuthorizedOperations = operationsOmitted
 	if req.IncludeTopicAuthorizedOperations {
 		mt.AuthorizedOperations = topicOperations
+	}
+	if t.DefaultReplicas && protocol.HasTag(&req.UnknownTags, tagged.DefaultReplicas) {
+		factor := b.Configs.DefaultReplicas(img, len(img.Brokers))
+		protocol.SetCountTag(&mt.UnknownTags, tagged.DefaultReplicas, int64(factor))
 	}
 	mt.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(t.Partitions))
 	for i := range t.Partitions {

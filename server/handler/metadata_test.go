@@ -215,7 +215,7 @@ func TestMetadataCreatesTopics(t *testing.T) {
 		{"too few brokers", answer{code: kerr.InvalidReplicationFactor.Code}, "[new 38 0]"},
 	} {
 		w := newWorld(t)
-		w.broker.AutoCreate = true
+		w.broker.AutoCreate = func() bool { return true }
 		if got := fmt.Sprint(created(w, test.answer)); got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
@@ -241,7 +241,7 @@ func TestMetadataMayNotCreate(t *testing.T) {
 			asked = true
 			return nil, errors.New("not now")
 		}
-		w.broker.AutoCreate = test.broker
+		w.broker.AutoCreate = func() bool { return test.broker }
 		req := metadataOf(test.version, "new")
 		req.AllowAutoTopicCreation = test.request
 		ask[*kmsg.MetadataResponse](w, req)

@@ -255,8 +255,8 @@ func TestApiVersionsFeatures(t *testing.T) {
 			want = [3]string{"[metadata.version=7-30]", "[metadata.version=30-30 share.version=1-1 transaction.version=2-2]", "7"}
 		}
 		if version >= 4 {
-			want[0] = "[archive.version=0-1 group.version=0-1 metadata.version=7-30 mirror.version=0-1 " +
-				"queue.version=0-7 registry.version=0-1 " +
+			want[0] = "[archive.version=0-1 balsa.version=0-7 group.version=0-1 metadata.version=7-30 " +
+				"mirror.version=0-1 queue.version=0-7 registry.version=0-1 " +
 				"security.version=0-2 share.version=0-1 streams.version=0-1 transaction.version=0-2]"
 		}
 		if got := [3]string{fmt.Sprint(supported), fmt.Sprint(finalized), fmt.Sprint(resp.FinalizedFeaturesEpoch)}; got != want {

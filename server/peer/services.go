@@ -69,6 +69,8 @@ const (
 	Accept = 54 // as Credit, with the consumer's acknowledgements
 
 	Report = 61 // exchanges what two brokers say about themselves
+
+	Process = 62 // tells the controller a broker's settings, and whether it holds the upgrade back
 )
 
 // Laggards is the number of a service that no broker offers.
@@ -147,6 +149,8 @@ var services = [...]rules{
 	Accept: {"Accept", 10 * time.Second, lists, liveProcess},
 
 	Report: {"Report", 2 * time.Second, lists, liveProcess},
+
+	Process: {"Process", 2 * time.Second, small, liveProcess},
 }
 
 // MayRelay says whether a third broker may pass on the calls with this number. That holds for the

@@ -95,7 +95,11 @@ func (l *Leader) expireIDs(now time.Time) {
 		l.timers.Schedule(&l.cleanup, next)
 		return
 	}
-	before := now.Add(-l.env.Config.IDExpiration).UnixMilli()
+	expiration := l.env.Config.IDExpiration
+	if l.env.IDExpiration != nil {
+		expiration = l.env.IDExpiration()
+	}
+	before := now.Add(-expiration).UnixMilli()
 	expired := 0
 	for id, t := range l.state.transactions {
 		if t.Status.open() || t.UpdateTime > before || l.busy(id) {

@@ -22,6 +22,8 @@ type Environment struct {
 	// TransactionVersion returns the finalized level of the feature transaction.version. It applies
 	// to aborts by the coordinator itself; for a client's request the request's version decides.
 	TransactionVersion func() int8
+	// IDExpiration returns the current transactional.id.expiration.ms. If it is nil, Config has the value.
+	IDExpiration func() time.Duration
 	// ClockAgreed allows stored times to end transactions and transactional ids. It may be nil.
 	ClockAgreed timers.Agreement
 	// Bounds has the limit on transactional ids, and learns of refusals. It may be nil.

@@ -51,7 +51,7 @@ func (w *Writer) Audit() Audit {
 // auditFrom returns the time of the oldest objects that the audit checks. With the present
 // retention, Expire deletes none of them.
 func (w *Writer) auditFrom(now time.Time) int64 {
-	retained := now.Add(-time.Duration(w.Retention)).Truncate(time.Hour)
+	retained := now.Add(-time.Duration(w.Retention())).Truncate(time.Hour)
 	return max(retained.UnixMilli(), now.Add(-auditWindow).UnixMilli())
 }
 
@@ -158,7 +158,7 @@ func (a *auditor) excuseExpired(ctx context.Context, now time.Time) error {
 	if err != nil && !store.IsLoss(err) {
 		return err
 	}
-	allowed := time.UnixMilli(stored.replacedBy(a.Retention, now.UnixMilli()).expired).Truncate(time.Hour).UnixMilli()
+	allowed := time.UnixMilli(stored.replacedBy(a.Retention(), now.UnixMilli()).expired).Truncate(time.Hour).UnixMilli()
 	if missing.From >= allowed {
 		return nil
 	}

@@ -67,7 +67,7 @@ func TestARestoreOverlapsItsRequests(t *testing.T) {
 			}
 		},
 		"hours": func(f *fixture) {
-			f.writer.Retention = Retention(7 * 24 * time.Hour)
+			f.writer.Retention = func() Retention { return Retention(7 * 24 * time.Hour) }
 			for range 4 * objects {
 				f.now = f.now.Add(time.Hour)
 				f.round()

@@ -68,8 +68,9 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 
 func (f *fixture) newWriter() {
 	f.writer = NewWriter(Config{
-		Store: f.opened, Archive: f.claim.ID(), Timeline: TimelineOf(f.claim), Node: 1, Retention: retention, Lease: f.lease,
-		Journal: new(Journal), PlanCut: func(time.Time) {}, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
+		Store: f.opened, Archive: f.claim.ID(), Timeline: TimelineOf(f.claim), Node: 1, Lease: f.lease,
+		Retention: func() Retention { return retention },
+		Journal:   new(Journal), PlanCut: func(time.Time) {}, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
 		Led:           f.Counted(&f.visits).Without(func(replica.Leader) bool { return f.deposed }),
 		Metadata:      func(context.Context, bool) *cluster.Image { return f.observed(f.Image) },
 		Epoch:         func() log.Epoch { return f.epoch },

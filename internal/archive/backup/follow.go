@@ -81,7 +81,7 @@ const quietRounds = 2
 // mayRest lets a chain rest if nothing is left to do. The round has not moved its mark.
 func (w *Writer) mayRest(c *chain) {
 	c.quiet++
-	maxAge := w.Retention.snapshotAge().Milliseconds()
+	maxAge := w.Retention().snapshotAge().Milliseconds()
 	if c.quiet < quietRounds || !c.current || c.behind || c.copying || !c.vouched || c.provenSince == 0 ||
 		c.isMarkDue(c.mark) || c.needsSnapshot(w.last, maxAge, w.suspected) {
 		return

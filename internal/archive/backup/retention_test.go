@@ -11,7 +11,7 @@ func TestALongerRetentionIsNoLoss(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const short = Retention(4 * time.Hour)
 			f := newFixture(t)
-			f.writer.Retention = short
+			f.writer.Retention = func() Retention { return short }
 			for range 20 {
 				time.Sleep(30 * time.Minute)
 				f.now = time.Now()

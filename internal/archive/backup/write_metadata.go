@@ -49,7 +49,7 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 	if m.index.objects > 0 && hourOf(at) != hourOf(m.last.time) {
 		w.writeIndex(ctx)
 	}
-	maxAge, suspectUpTo := w.Retention.snapshotAge().Milliseconds(), w.suspectUpTo.Load()
+	maxAge, suspectUpTo := w.Retention().snapshotAge().Milliseconds(), w.suspectUpTo.Load()
 	suspect := m.copyTime <= suspectUpTo && suspectUpTo < at
 	if suspect || at-m.retentionTime >= maxAge {
 		m.retentionTime = 0
@@ -66,7 +66,7 @@ func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Ima
 		}
 	}
 	if m.retentionTime == 0 {
-		if err := w.Retention.write(ctx, w.Store, at); err != nil {
+		if err := w.Retention().write(ctx, w.Store, at); err != nil {
 			return err
 		}
 		m.retentionTime = at

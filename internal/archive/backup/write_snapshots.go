@@ -76,7 +76,7 @@ func (s *snapshot) showsCut() bool {
 // planSnapshots returns the groups that get a small snapshot in a round, and starts large ones.
 // Groups without a usable backup come first.
 func (w *Writer) planSnapshots(ctx context.Context, now int64, chains []*chain) (small []*chain) {
-	maxAge, suspectUpTo := w.Retention.snapshotAge().Milliseconds(), w.suspectUpTo.Load()
+	maxAge, suspectUpTo := w.Retention().snapshotAge().Milliseconds(), w.suspectUpTo.Load()
 	left := int64(object.MaxBytes)
 	for _, usable := range []bool{false, true} {
 		for _, c := range chains {

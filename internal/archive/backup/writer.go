@@ -32,7 +32,7 @@ type Config struct {
 	Archive   uint64 // identifies the store's content and the timeline; not 0
 	Timeline  Timeline
 	Node      raft.NodeID
-	Retention Retention
+	Retention func() Retention
 	Lease     Lease
 	Led       replica.Source
 	PlanCut   func(time.Time) // raft.Host.PlanCut

@@ -37,10 +37,11 @@ func newFixture(t *testing.T, configs ...string) *fixture {
 	f := &fixture{Node: n}
 	f.tier = New(Config{
 		Store: n.Store, Pace: timers.NewPacer(0), Health: n.Health, Logger: slog.New(slog.DiscardHandler),
-		Keep:     func(context.Context) (time.Duration, error) { return f.keep, nil },
-		Freezes:  func() lease.Freezes { return f.freezes },
-		Idle:     func() bool { return f.idle.Load() },
-		Timeline: 1, Suspect: func(upTo int64) { f.suspect = upTo },
+		Keep:        func(context.Context) (time.Duration, error) { return f.keep, nil },
+		DeleteDelay: func() time.Duration { return 0 },
+		Freezes:     func() lease.Freezes { return f.freezes },
+		Idle:        func() bool { return f.idle.Load() },
+		Timeline:    1, Suspect: func(upTo int64) { f.suspect = upTo },
 	})
 	return f
 }

@@ -43,7 +43,7 @@ func (m marker) put(ctx context.Context, s store.Store, prefix string) error {
 func (t *Tier) grace(ctx context.Context) (time.Duration, error) {
 	keep, err := t.Keep(ctx)
 	if keep == 0 {
-		keep = t.DeleteDelay
+		keep = t.DeleteDelay()
 	}
 	return keep, err
 }

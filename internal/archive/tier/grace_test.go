@@ -18,7 +18,7 @@ func (f *fixture) has(name string) bool { return slices.Contains(f.Store.Names()
 func TestSweepDeletesOnlyOrphansAfterTheGraceTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		f.tier.DeleteDelay = time.Hour
+		f.tier.DeleteDelay = func() time.Duration { return time.Hour }
 		f.grow(3)
 		f.Restart()
 		folder, epoch := f.current().Folder(), f.current().Epoch
@@ -57,7 +57,7 @@ func TestSweepDeletesOnlyOrphansAfterTheGraceTime(t *testing.T) {
 func TestAnIdleNodeDeletesAnOrphanWhenItIsDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		f.tier.DeleteDelay = time.Minute
+		f.tier.DeleteDelay = func() time.Duration { return time.Minute }
 		f.idle.Store(true)
 		f.grow(2)
 		f.put(f.current().Folder().Path(catalog.Object{}))
@@ -72,7 +72,7 @@ func TestOnlyAMarkedTopicIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.grow(2)
-		f.keep, f.tier.DeleteDelay = 2*time.Hour, time.Minute
+		f.keep, f.tier.DeleteDelay = 2*time.Hour, func() time.Duration { return time.Minute }
 		deleted := catalog.FolderOf([16]byte{9}, 3).Path(catalog.Object{})
 		unknown := catalog.FolderOf([16]byte{8}, 0).Path(catalog.Object{})
 		f.put(deleted)

@@ -97,7 +97,7 @@ func TestAFullStoreIsEmptiedWithoutMarkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.grow(2)
-		f.tier.DeleteDelay = time.Hour
+		f.tier.DeleteDelay = func() time.Duration { return time.Hour }
 		deleted := catalog.FolderOf([16]byte{9}, 0).Path(catalog.Object{})
 		unknown := catalog.FolderOf([16]byte{8}, 0).Path(catalog.Object{})
 		orphan := catalog.FolderOf(archivetest.Topic(), 0).Path(catalog.Object{Nonce: 1})

@@ -39,7 +39,7 @@ type Config struct {
 	// cluster's.
 	Keep func(context.Context) (time.Duration, error)
 	// DeleteDelay is the grace time of orphans and deleted topics if there is no backup.
-	DeleteDelay time.Duration
+	DeleteDelay func() time.Duration
 	// Timeline is the archive's. No segment is deleted before KeepUntil, because an abandoned timeline
 	// may need it.
 	Timeline  int

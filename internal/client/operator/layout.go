@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/tagged"
+	"balsa/protocol"
 )
 
 // Layout says which nodes have which replicas. Moves are planned from it. It has no exclusive queues.
@@ -23,13 +26,17 @@ type Layout struct {
 	Partitions []Assignment
 	InSync     map[Partition]int // size of the ISR
 
-	sizes map[Partition]int64
-	moves Moves
+	// defaultReplicas has the default replication factor for each topic that follows it.
+	defaultReplicas map[string]int
+	sizes           map[Partition]int64
+	moves           Moves
 }
 
 // Layout reads the layout from the brokers.
 func (c *Cluster) Layout(ctx context.Context) (*Layout, error) {
-	metadata, err := kafkaerr.ConfirmedMetadata(ctx, c.Client, kmsg.NewPtrMetadataRequest())
+	req := kmsg.NewPtrMetadataRequest()
+	req.UnknownTags.Set(tagged.DefaultReplicas, nil)
+	metadata, err := kafkaerr.ConfirmedMetadata(ctx, c.Client, req)
 	if err != nil {
 		return nil, fmt.Errorf("read metadata: %w", err)
 	}
@@ -46,7 +53,12 @@ func (c *Cluster) Layout(ctx context.Context) (*Layout, error) {
 	}
 	dirs := c.allLogDirs(ctx, metadata, nil)
 	l := &Layout{Alive: map[int32]bool{}, InSync: map[Partition]int{}, sizes: largestReplicas(dirs), moves: moves}
-	l.Hindrance = map[int32]string{}
+	l.Hindrance, l.defaultReplicas = map[int32]string{}, map[string]int{}
+	for _, t := range metadata.Topics {
+		if factor, follows := protocol.CountTag(&t.UnknownTags, tagged.DefaultReplicas); follows {
+			l.defaultReplicas[*t.Topic] = int(factor)
+		}
+	}
 	for _, n := range nodes {
 		l.Alive[n.ID] = !n.Down()
 		if why := hindrance(&n, dirs[n.ID]); why != "" {
@@ -220,16 +232,24 @@ func (l *Layout) PlanDrain(nodes ...int32) ([]Move, error) {
 // replica for ever, and the groups would stop with that node.
 const internalReplicas = 3
 
-// PlanGrowth returns the moves after nodes have joined. They give the internal topics enough
-// replicas, and spread all replicas evenly.
+// PlanGrowth returns the moves after nodes have joined. They give enough replicas to the internal topics,
+// and to those that follow the default replication factor. Then they spread all replicas evenly.
 func (l *Layout) PlanGrowth() ([]Move, error) {
-	partitions, replicas := slices.Clone(l.Partitions), min(internalReplicas, l.Open())
-	for _, topic := range InternalTopics() {
-		grows := func(p Assignment) bool { return p.Topic == topic && len(p.Replicas) < replicas }
-		if !slices.ContainsFunc(partitions, grows) {
-			continue
+	partitions := slices.Clone(l.Partitions)
+	growing := map[int][]string{} // by the number of replicas that they get
+	for _, p := range partitions {
+		wanted := l.defaultReplicas[p.Topic]
+		if slices.Contains(InternalTopics(), p.Topic) {
+			wanted = internalReplicas
 		}
-		moves, err := PlanResize(l.Brokers, partitions, []string{topic}, replicas)
+		wanted = min(wanted, l.Open())
+		topics := growing[wanted]
+		if len(p.Replicas) < wanted && (len(topics) == 0 || topics[len(topics)-1] != p.Topic) {
+			growing[wanted] = append(topics, p.Topic)
+		}
+	}
+	for _, replicas := range slices.Sorted(maps.Keys(growing)) {
+		moves, err := PlanResize(l.Brokers, partitions, growing[replicas], replicas)
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,7 +27,8 @@ type Report struct {
 
 func (r Report) findings(archive *Archive) []Finding {
 	return slices.Concat(r.LinkFindings(), r.SpaceFindings(archive), r.SyncFindings(), r.DescriptorFindings(),
-		r.CertificateFindings(), r.LimitFindings(), r.KeptLogFindings(), r.UnsyncedFindings(), r.UnguardedFindings())
+		r.CertificateFindings(), r.LimitFindings(), r.KeptLogFindings(), r.UnsyncedFindings(), r.UnguardedFindings(),
+		r.OverruledFindings())
 }
 
 // LinkFindings finds a cut between this node and one other.
@@ -133,10 +135,6 @@ func (r Report) UnguardedFindings() []Finding {
 	}
 	var signs []string
 	remedy := "start it with `balsa server --secure`, see docs/security.md"
-	if r.Unguarded.WasSecure {
-		signs = append(signs, "its data directory was made with --secure")
-		remedy = "start it with --secure again; if it should be open, delete `security` in its data directory"
-	}
 	if n := r.Unguarded.ACLs; n > 0 {
 		signs = append(signs, "it ignores "+human.Plural(int64(n), "ACL"))
 	}
@@ -144,6 +142,16 @@ func (r Report) UnguardedFindings() []Finding {
 		signs = append(signs, "it has "+human.Plural(int64(n), "user")+" but asks for no login")
 	}
 	return []Finding{warningf(remedy, "node %d lets every client do everything: %s", r.ID, strings.Join(signs, "; "))}
+}
+
+// OverruledFindings warns of the settings of a node that other nodes keep from taking effect.
+func (r Report) OverruledFindings() (found []Finding) {
+	for _, o := range r.Overruled {
+		found = append(found, warningf("if the new value is intended, give it to all nodes; otherwise correct it",
+			"node %d sets %s to %s, but the cluster keeps %s, because node %s does not set that",
+			r.ID, o.Setting, cmp.Or(o.Own, "off"), cmp.Or(o.Cluster, "off"), nodeList(o.Others, ", ")))
+	}
+	return found
 }
 
 // Releases has the nodes that run each release.

@@ -58,7 +58,7 @@ func (a *Archiver) clean(ctx context.Context, w *workers) {
 				c.topicsAt = due
 			}
 		}
-		if retention := backup.Retention(a.Settings.BackupRetention); w.backup != nil && !now.Before(c.backupAt) {
+		if retention := a.retention(); w.backup != nil && !now.Before(c.backupAt) {
 			err := retention.Expire(ctx, a.leased, backup.TimelineOf(w.claim), freezes)
 			c.backupAt = a.after("old backups", err, retention.ExpiryInterval())
 		}

@@ -55,7 +55,7 @@ func (a *Archiver) promote(ctx context.Context, claimed lease.Claim, ordered lea
 	if err != nil {
 		return claimed, err
 	}
-	keep = max(keep, backup.Retention(a.Settings.BackupRetention).Keep())
+	keep = max(keep, a.retention().Keep())
 	// The operator abandons the topics that this cluster does not have. Their markers count only if
 	// the timeline begins.
 	image := a.Machine.Image()

@@ -38,6 +38,10 @@ func restoredImage(
 	if len(defaults) > 0 {
 		image.BrokerConfigs[raft.NoNode] = defaults // the configs of single brokers belong to the old machines
 	}
+	image.Settings = empty.Settings
+	if settings := old.Settings[raft.NoNode]; len(settings) > 0 {
+		image.Settings[raft.NoNode] = settings
+	}
 	if image.Features = maps.Clone(old.Features); !hasArchive {
 		delete(image.Features, cluster.FeatureArchive)
 	}

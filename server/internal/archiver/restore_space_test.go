@@ -55,14 +55,16 @@ func testBackedUp(t *testing.T, configs []string, test func(*backedUp)) {
 		journal.Restored(n.Image)
 		writer := backup.NewWriter(backup.Config{
 			Store: f.opened, Archive: claim.ID(), Timeline: backup.TimelineOf(claim), Node: 1, Lease: noLease{},
-			Retention: backup.Retention(24 * time.Hour), Led: n.Manager().Led(), PlanCut: func(time.Time) {},
+			Retention: func() backup.Retention { return backup.Retention(24 * time.Hour) },
+			Led:       n.Manager().Led(), PlanCut: func(time.Time) {},
 			Metadata:      func(context.Context, bool) *cluster.Image { return n.Image },
 			IsTiered:      func(*cluster.Image, *cluster.Topic) bool { return len(configs) > 0 },
 			LacksSegments: func(raft.GroupID) bool { return false }, Health: n.Health, Logger: logger,
 			Idle: never, Journal: journal, Epoch: func() log.Epoch { return 1 },
 		})
 		tiering := tier.New(tier.Config{
-			Store: n.Store, Led: n.Manager().Led(), Pace: timers.NewPacer(0), Health: n.Health, Logger: logger,
+			DeleteDelay: func() time.Duration { return 0 },
+			Store:       n.Store, Led: n.Manager().Led(), Pace: timers.NewPacer(0), Health: n.Health, Logger: logger,
 			Keep: func(context.Context) (time.Duration, error) { return time.Hour, nil }, Suspect: writer.Suspect,
 			Idle: never, Freezes: func() lease.Freezes { return nil },
 		})

@@ -74,7 +74,7 @@ func (a *Archiver) Status() Status {
 
 // addBackup fills in the fields of the backup. w is nil without the lease.
 func (a *Archiver) addBackup(s *Status, w *workers) {
-	s.BackupRetention, s.BackupUnconfirmed = a.Settings.BackupRetention, true
+	s.BackupRetention, s.BackupUnconfirmed = time.Duration(a.retention()), true
 	progress := a.lease.Progress()
 	point := progress.Point()
 	if w != nil {

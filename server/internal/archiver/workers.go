@@ -29,8 +29,9 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	w, s := &workers{Cluster: c, claim: claimed}, a.Settings
 	w.tier = tier.New(tier.Config{
 		Store: a.leased, Led: a.led(), Pace: a.pace, Health: a.health, Logger: a.Logger,
-		Backup: s.Backup, Keep: a.keep, DeleteDelay: s.ArchiveDeleteDelay,
-		Freezes: a.freezes, Idle: a.idle.Load, ClockAgreed: c.Nodes.ClockAgreed,
+		Backup: s.Backup, Keep: a.keep,
+		DeleteDelay: func() time.Duration { return a.Resolver.ArchiveDeleteDelay(a.Machine.Image()) },
+		Freezes:     a.freezes, Idle: a.idle.Load, ClockAgreed: c.Nodes.ClockAgreed,
 		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})
@@ -42,7 +43,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	if s.Backup {
 		w.backup = backup.NewWriter(backup.Config{
 			Store: a.leased, Archive: claimed.ID(), Timeline: backup.TimelineOf(claimed), Node: raft.NodeID(s.NodeID),
-			Retention: backup.Retention(s.BackupRetention), Lease: a.lease, Led: a.led(), PlanCut: c.Host.PlanCut,
+			Retention: a.retention, Lease: a.lease, Led: a.led(), PlanCut: c.Host.PlanCut,
 			Journal: a.journal, LacksSegments: w.tier.LacksSegments, Idle: a.idle.Load,
 			Health: a.health, Logger: a.Logger,
 			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool {
@@ -78,7 +79,12 @@ func (a *Archiver) work(ctx context.Context, w *workers) {
 	wg.Wait()
 }
 
-// keep implements tier.Config.Keep. The longest retention counts: this node's, the backup's, or one
+// retention returns the cluster's backup-retention.
+func (a *Archiver) retention() backup.Retention {
+	return backup.Retention(a.Resolver.BackupRetention(a.Machine.Image()))
+}
+
+// keep implements tier.Config.Keep. The longest retention counts: the cluster's, the backup's, or one
 // that a freeze has inherited.
 func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
 	retention, err := backup.ReadRetention(ctx, a.store)
@@ -86,7 +92,7 @@ func (a *Archiver) keep(ctx context.Context) (time.Duration, error) {
 		retention = 0
 	}
 	if retention = max(retention, backup.Retention(a.freezes().Retention())); a.Settings.Backup {
-		retention = max(retention, backup.Retention(a.Settings.BackupRetention))
+		retention = max(retention, a.retention())
 	}
 	return retention.Keep(), err
 }

@@ -60,7 +60,10 @@ func (s *startup) compareQueue(ctx context.Context, spec *queue.Spec) error {
 			return err
 		}
 		for _, d := range differences {
-			switch {
+			switch changed, err := s.keepDeadLetters(ctx, spec, d); {
+			case err != nil:
+				return err
+			case changed:
 			case d.Applied:
 				s.warnOfDifference(queueKind, spec.Name, d, groupRemedy(spec, d))
 			case i == 0: // the topic is the same for all groups

@@ -1,5 +1,5 @@
-// Package initial creates the topics, queues and schedules that a node's configuration names. It never
-// changes or deletes existing ones, because the files of the nodes differ during a rolling restart.
+// Package initial creates the topics, queues and schedules that a node's configuration names. It changes
+// existing ones only so that they keep more, because the files of the nodes differ during a rolling restart.
 // It also loads definitions of RabbitMQ, whose policies replace those of the same name, as they do there.
 package initial
 
@@ -77,14 +77,13 @@ func (t *Topic) Create(ctx context.Context, client kmsg.Requestor, validateOnly 
 
 // Config connects Create to a node. All fields are required.
 type Config struct {
-	Image          func() *cluster.Image
-	Resolver       *cluster.Resolver
-	WaitRegistered func(context.Context) error
-	Client         kmsg.Requestor // with the node's own rights
-	Queues         *queue.Queues  // of Client
-	FS             vfs.FS
-	DataDir        string
-	Logger         *slog.Logger
+	Image    func() *cluster.Image
+	Resolver *cluster.Resolver
+	Client   kmsg.Requestor // with the node's own rights
+	Queues   *queue.Queues  // of Client
+	FS       vfs.FS
+	DataDir  string
+	Logger   *slog.Logger
 }
 
 // startup is one call of Create.
@@ -96,13 +95,13 @@ type startup struct {
 	history history      // nil if the configuration has never named anything
 }
 
-// Create creates the things that are missing, and warns of those that differ. It tries until it
-// succeeds, a request is refused, or ctx ends. It returns only mistakes in wanted, and finds these
-// before it creates anything.
+// Create creates the things that are missing, and warns of those that differ. The node must be registered.
+// It tries until it succeeds, a request is refused, or ctx ends. It returns only mistakes in wanted, and
+// finds these before it creates anything.
 func Create(ctx context.Context, wanted *Wanted, c Config) (mistake error) {
 	s := &startup{Config: c, initial: wanted, names: wanted.names()}
 	s.history = s.readHistory()
-	if len(s.names)+len(s.history) > 0 && s.WaitRegistered(ctx) == nil {
+	if len(s.names)+len(s.history) > 0 {
 		if mistake = s.checkSchedules(); mistake == nil {
 			s.run(ctx)
 		}
@@ -209,10 +208,13 @@ func (s *startup) createQueue(ctx context.Context, spec queue.Spec) error {
 	return nil
 }
 
+// sleep pauses between two attempts. It returns false if ctx has ended.
+func sleep(ctx context.Context) bool { return timers.Sleep(ctx, time.Second) }
+
 // insist repeats a creation that fails for a reason that may pass. One of them is that fewer
 // brokers have joined the cluster than a topic needs.
 func (s *startup) insist(ctx context.Context, name string, create func() error) {
-	for warned := false; ctx.Err() == nil; timers.Sleep(ctx, time.Second) {
+	for warned := false; ctx.Err() == nil; sleep(ctx) {
 		err := create()
 		switch {
 		case err == nil || ctx.Err() != nil:

@@ -161,6 +161,7 @@ func TestNewHoldHasANewOwner(t *testing.T) {
 
 func TestWhileAnOldBrokerRuns(t *testing.T) {
 	f := newFixture(t, "pay", "pay.dead")
+	f.apply(cluster.FeatureSet{Name: cluster.FeatureSecurity, Level: 1})
 	f.old = &cluster.OldBroker{ID: 2, Feature: cluster.FeatureSecurity, Reason: "only supports versions 0-1"}
 	f.allow("a", "pay", read)
 	f.allow("a", "pay.dead", write)

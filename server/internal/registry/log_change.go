@@ -12,6 +12,7 @@ import (
 	"balsa/internal/rules/bounds"
 	"balsa/internal/rules/recoveryplan"
 	"balsa/internal/rules/registering"
+	"balsa/internal/tagged"
 	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/log/batch"
@@ -161,26 +162,16 @@ func kafkaError(code int16, message *string) error {
 	return kerr.ErrorForCode(code)
 }
 
-// createTopic creates the log for the first change. Until then the cluster can be downgraded.
+// createTopic creates the log for the first change.
 func (r *replica) createTopic(ctx context.Context) error {
 	if r.exists() {
 		return nil
-	}
-	raise := kmsg.NewPtrUpdateFeaturesRequest()
-	raise.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
-		{Feature: registering.Feature, MaxVersionLevel: 1, UpgradeType: 1},
-	}
-	raised, err := raise.RequestWith(ctx, r.config.Client)
-	if err == nil {
-		err = kafkaError(raised.ErrorCode, raised.ErrorMessage)
-	}
-	if err != nil {
-		return subjects.Unavailable.With("The first schema needs all nodes to run a release with a registry: %v", err)
 	}
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{
 		{Topic: registering.Topic, NumPartitions: -1, ReplicationFactor: -1},
 	}
+	create.Topics[0].UnknownTags.Set(tagged.ByRegistry, nil)
 	created, err := create.RequestWith(ctx, r.config.Client)
 	if err == nil && len(created.Topics) == 1 && created.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
 		err = kafkaError(created.Topics[0].ErrorCode, created.Topics[0].ErrorMessage)

@@ -24,6 +24,7 @@ func (n *Node) Health() protocol.Health {
 		MaxConnections: n.config.MaxConnections(),
 		ClockAhead:     n.config.Nodes.ClockAhead(time.Now()),
 		Unguarded:      n.unguarded(),
+		Overruled:      n.overruled(),
 		Archive:        n.archiveHealth(),
 		Queues:         n.queueHealth(),
 		Routing:        n.routingHealth(),

@@ -100,8 +100,8 @@ func valueIn(cfg *config.Config, name string) string {
 
 // settingField finds the field of a setting by its name.
 func settingField(name string) (reflect.StructField, bool) {
-	fields := reflect.VisibleFields(reflect.TypeFor[config.Config]())
-	i := slices.IndexFunc(fields, func(f reflect.StructField) bool { return !f.Anonymous && SettingName(f) == name })
+	fields := config.Fields()
+	i := slices.IndexFunc(fields, func(f reflect.StructField) bool { return SettingName(f) == name })
 	if i < 0 {
 		return reflect.StructField{}, false
 	}
@@ -114,10 +114,8 @@ func SettingName(field reflect.StructField) string { return field.Tag.Get("yaml"
 // SettingNames lists the names of all settings.
 func SettingNames() []string {
 	var names []string
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[config.Config]()) {
-		if !field.Anonymous {
-			names = append(names, SettingName(field))
-		}
+	for _, field := range config.Fields() {
+		names = append(names, SettingName(field))
 	}
 	return names
 }

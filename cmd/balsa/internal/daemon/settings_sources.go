@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/server"
 	"balsa/server/cluster"
 	"balsa/server/config"
 )
@@ -62,6 +63,14 @@ func (s *Sources) text(name string) string {
 		return fmt.Sprint(v.Value)
 	}
 	return ""
+}
+
+// isSet reports whether a source has a value for a setting that is not empty text.
+func (s *Sources) isSet(name string) bool {
+	return slices.ContainsFunc(s.ranked, func(source source) bool {
+		v, ok := source[name]
+		return ok && v.Value != "" && v.Value != nil
+	})
 }
 
 // firstGiven returns the place of the first of some settings that is given and not empty, or "".
@@ -130,6 +139,12 @@ func (s *Sources) Merge() (config.Config, error) {
 			if err := set(&result, name, entry.Value); err != nil {
 				mistakes = append(mistakes, fmt.Errorf("%s: %w", name, err))
 			}
+		}
+	}
+	for _, name := range SettingNames() {
+		// An empty value sets nothing, because compose files pass unset variables as empty.
+		if s.isSet(name) && server.Remembers(name) && !result.Sets(name) {
+			result.Explicit = append(result.Explicit, name)
 		}
 	}
 	if _, ok := settings["peer-listen"]; !ok && len(result.Peers) > 0 {

@@ -110,12 +110,28 @@ func (e *examination) judgeReleases() []finding {
 		return []finding{{Check: "versions", Status: isUnknown, Text: "no node tells its version"}}
 	}
 	if len(releases) == 1 {
-		return conclude("versions", "all nodes run "+releases[0], e.judgeFeatures())
+		return conclude("versions", "all nodes run "+releases[0], append(e.judgeFeatures(), e.judgeHeldUpgrade()...))
 	}
 	return conclude("versions", "", adopt(nodes.Findings()))
 }
 
-// judgeFeatures finds a Kafka cluster whose upgrade lacks the last step. balsa has no such step.
+// judgeHeldUpgrade finds a cluster whose nodes all run a release, and which lacks the level of that release.
+func (e *examination) judgeHeldUpgrade() []finding {
+	const feature = "balsa.version"
+	checkups := e.checkups()
+	for _, c := range checkups {
+		if c.finalized[feature] >= c.supported[feature] {
+			return nil
+		}
+	}
+	if len(checkups) < len(e.nodes) {
+		return nil // the level waits for a node that is down
+	}
+	return []finding{warningf("once you are sure that you will not go back, restart the nodes without hold-upgrade",
+		"the upgrade is held back, so the cluster lacks this release's protections of its settings")}
+}
+
+// judgeFeatures finds a Kafka cluster whose upgrade lacks the last step.
 func (e *examination) judgeFeatures() []finding {
 	const feature = "metadata.version"
 	var used, possible int16

@@ -1,0 +1,133 @@
+package protection
+
+import (
+	"errors"
+	"testing"
+
+	"balsa/log/vfs"
+	"balsa/raft"
+	"balsa/server/acl"
+	"balsa/server/cluster"
+	"balsa/server/config"
+)
+
+// machine is a data directory, and the metadata that its node sees.
+type machine struct {
+	*testing.T
+	fs    *vfs.Mem
+	image *cluster.Image
+}
+
+func newMachine(t *testing.T, ofCluster cluster.Settings) *machine {
+	m := &machine{t, vfs.NewMem(), cluster.NewImage()}
+	m.image.Settings[raft.NoNode] = ofCluster
+	if err := m.fs.MkdirAll(config.Default().DataDir); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// start returns the configuration with which the node serves, after it has started again if it had to.
+func (m *machine) start(change func(*config.Config)) (config.Config, error) {
+	for range 2 {
+		c := config.Default()
+		if c.Listen, c.Advertise = ":9092", "node:9092"; change != nil {
+			change(&c)
+		}
+		n, err := Open(m.fs, &c)
+		if err == nil {
+			err = n.Follow(m.image)
+		}
+		if !errors.Is(err, ErrChanged) {
+			return c, err
+		}
+	}
+	m.Fatal("the node starts again and again")
+	return config.Config{}, nil
+}
+
+func (m *machine) want(change func(*config.Config), holds func(*config.Config) bool) {
+	m.Helper()
+	if c, err := m.start(change); err != nil || !holds(&c) {
+		m.Errorf("%v: %+v", err, c.Security)
+	}
+}
+
+func secure(c *config.Config)    { c.Secure = true }
+func notSecure(c *config.Config) { c.Explicit = []string{"secure"} }
+func scram(c *config.Config)     { c.SASLMechanisms = []string{config.SCRAMSHA256} }
+
+func isSecure(c *config.Config) bool { return c.Secure }
+func isOpen(c *config.Config) bool   { return !c.Secure && !c.Authorize && !asksForLogin(c) }
+
+func TestNodeKeepsWhatItDoesNotSet(t *testing.T) {
+	m := newMachine(t, nil)
+	m.want(func(c *config.Config) {
+		c.Secure, c.OAuthIssuer, c.OAuthAudience, c.Backup, c.ArchiveLocation = true, "i", []string{"a", "b"}, true, "x"
+	}, isSecure)
+	m.want(func(c *config.Config) { c.ArchiveLocation = "x" }, func(c *config.Config) bool {
+		return c.Secure && c.OAuthIssuer == "i" && len(c.OAuthAudience) == 2 && c.Backup
+	})
+	m.want(notSecure, isOpen) // the cluster has never been secure as a whole
+	m.want(nil, isOpen)
+}
+
+func TestOneNodeCannotOpenItsCluster(t *testing.T) {
+	m := newMachine(t, cluster.Settings{"secure": on, "login": on})
+	m.want(nil, isSecure) // it joins
+	m.want(notSecure, isSecure)
+	m.image.Settings[raft.NoNode] = cluster.Settings{"secure": "", "login": ""}
+	m.want(notSecure, isOpen)
+}
+
+func TestLostLogin(t *testing.T) {
+	listeners := func(text string) func(*config.Config) {
+		return func(c *config.Config) { c.Listeners, _ = config.ParseListeners(text) }
+	}
+	m := newMachine(t, cluster.Settings{"login": on})
+	m.want(scram, asksForLogin)
+	m.want(listeners("SASL_PLAINTEXT://:1 PLAINTEXT://localhost:2"), asksForLogin)
+	open := []func(*config.Config){
+		func(*config.Config) {}, listeners("PLAINTEXT://localhost:2"), listeners("SASL_PLAINTEXT://:1 SSL://:2"),
+	}
+	for _, change := range open {
+		if _, err := m.start(change); !errors.Is(err, ErrNoLogin) {
+			t.Errorf("got %v, want ErrNoLogin", err)
+		}
+	}
+	for _, change := range open { // until the other nodes agree
+		m.want(func(c *config.Config) { change(c); notSecure(c) }, asksForLogin)
+	}
+}
+
+func TestDataOfAnEarlierRelease(t *testing.T) {
+	for name, fill := range map[string]func(*cluster.Image){
+		"users": func(img *cluster.Image) { img.SCRAM["u"] = nil },
+		"ACLs":  func(img *cluster.Image) { img.ACLs = img.ACLs.With(acl.Binding{Name: "n", Host: "*"}) },
+	} {
+		for _, said := range []struct {
+			change func(*config.Config)
+			holds  func(*config.Config) bool
+		}{{secure, isSecure}, {notSecure, isOpen}} {
+			m := newMachine(t, nil)
+			fill(m.image)
+			for range 2 {
+				if _, err := m.start(nil); !errors.Is(err, ErrUndecided) {
+					t.Errorf("with %s: got %v, want ErrUndecided", name, err)
+				}
+			}
+			m.want(said.change, said.holds)
+			m.want(nil, said.holds)
+		}
+	}
+}
+
+func TestRestoredNodeStartsSecure(t *testing.T) {
+	m, c := newMachine(t, cluster.Settings{"secure": on, "login": on}), config.Default()
+	if err := Restore(m.fs, c.DataDir, m.image); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(m.fs, &c); err != nil || !c.Secure {
+		t.Errorf("%v: secure is %v", err, c.Secure)
+	}
+}
