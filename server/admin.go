@@ -25,7 +25,7 @@ func (s *Server) openStatus() error {
 		Trusted: s.trustsPeers(), Leaders: s.leaders,
 		Replicas: s.manager, Coordinator: s.coordinator, Extents: s.remote.Extents, Scheduler: s.scheduler,
 		Archive: s.archive, Tracer: s.tracer,
-		Addr: s.Addr(), AMQPAddr: s.AMQPAddr(), Unavailable: s.unavailable, AdmitsAnonymous: admitsAnonymous(&s.config),
+		Addr: s.Addr(), AMQPAddr: s.AMQPAddr(), Unavailable: s.unavailable, AdmitsAnonymous: s.frontEnds.anonymous.Any(),
 		Owners: s.guard.owners, Bounds: s.bounds, Certificates: certificates,
 		MaxConnections: s.maxConnections, Kafka: s.frontEnds.kafka, Requests: s.frontEnds.requests,
 		SQS: s.frontEnds.sqs, SQSHandler: s.frontEnds.sqsHandler, AMQP: s.frontEnds.amqp,
@@ -55,6 +55,7 @@ func (s *Server) openAdmin() error {
 	if err != nil {
 		return fmt.Errorf("admin-listen: %w", err)
 	}
+	s.logAccess("admin-listen", s.config.AdminListen, sockets)
 	s.frontEnds.admin = admin.New(admin.Config{
 		Sockets: sockets,
 		TLS:     encryption,
@@ -73,15 +74,13 @@ func (s *Server) openAdmin() error {
 // gate lets the users of the cluster in, with the rights that they have for Kafka's requests.
 func (s *Server) gate() (admin.Gate, error) {
 	strangers := s.newAudit()
-	if !s.needsLogin() {
-		return admin.Gate{Open: true, Strangers: strangers}, nil
-	}
 	users, err := s.newLogin(strangers)
 	if err != nil {
 		return admin.Gate{}, err
 	}
 	return admin.Gate{
-		Anonymous:  admitsAnonymous(&s.config),
+		Open:       s.isOpenRequest,
+		Anonymous:  s.frontEnds.anonymous.AdmitsRequest,
 		Login:      users.check,
 		Lasts:      s.passwordLasts,
 		Authorizer: s.guard.authorizer,

@@ -19,16 +19,15 @@ func (s *Server) openAMQP() error {
 		s.frontEnds.amqp = amqpserver.New(c)
 		return nil
 	}
-	if s.needsLogin() {
-		login, err := s.newLogin(s.newAudit())
-		if err != nil {
-			return err
-		}
-		c.Password = func(ctx context.Context, from access.Caller, name, password string) (amqpserver.Login, error) {
-			lasts := s.guard.logins.User(name, s.Image().Version)
-			user, err := login.check(ctx, from, name, password)
-			return amqpserver.Login{User: user, Lasts: lasts}, err
-		}
+	login, err := s.newLogin(s.newAudit())
+	if err != nil {
+		return err
+	}
+	c.Open = s.isOpen
+	c.Password = func(ctx context.Context, from access.Caller, name, password string) (amqpserver.Login, error) {
+		lasts := s.guard.logins.User(name, s.Image().Version)
+		user, err := login.check(ctx, from, name, password)
+		return amqpserver.Login{User: user, Lasts: lasts}, err
 	}
 	if !first.SASL() { // with SASL, a certificate alone is no login
 		c.Certificate = first.security.Principal
@@ -42,9 +41,7 @@ func (s *Server) openAMQP() error {
 		sockets:  sockets,
 		security: network.Security{Listener: "AMQP", TLS: first.security.TLS, Protocol: s.frontEnds.amqp.Serve},
 	}
-	if !s.needsLogin() && !s.frontEnds.amqpListener.isLocal() {
-		s.logger.Warn(openToStrangers, "addresses", []string{s.config.AMQPListen})
-	}
+	s.logAccess("amqp-listen", s.config.AMQPListen, sockets)
 	return nil
 }
 

@@ -31,13 +31,11 @@ func (s *Server) console() (*console.Console, error) {
 		Outage:  outages.of, ReadOnly: s.config.ConsoleReadOnly,
 		OwnRegistry: func() bool { return s.registryAnswerer() != nil },
 	}
-	if s.needsLogin() {
-		people, err := s.newLogin(c.Strangers)
-		if err != nil {
-			return nil, err
-		}
-		c.Login, c.Sessions = people.check, s.openSessions()
+	people, err := s.newLogin(c.Strangers)
+	if err != nil {
+		return nil, err
 	}
+	c.Open, c.Login, c.Sessions = s.isOpenRequest, people.check, s.openSessions()
 	registry, err := outsideRegistry(s.config.Schemas)
 	if err != nil {
 		return nil, err

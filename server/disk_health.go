@@ -64,7 +64,7 @@ func (s *Server) unavailable() string {
 	case withdrawal != "":
 		return withdrawal
 	case s.host.Refusal() != nil:
-		return s.members.RefusalAdvice(!s.needsLogin()) // the caller has not logged in
+		return s.members.RefusalAdvice(!s.config.HasLogins()) // the caller has not logged in
 	case s.stage.isReady():
 		return ""
 	case s.metadata.Rebuilding() != nil:
@@ -72,7 +72,7 @@ func (s *Server) unavailable() string {
 	case s.members.Foreign():
 		return "the node's data belongs to another cluster than that of its peers: see its log"
 	case s.members.AwaitsRefusedPeers():
-		return s.members.RefusedPeersAdvice(!s.needsLogin())
+		return s.members.RefusedPeersAdvice(!s.config.HasLogins())
 	case s.Controller() == raft.NoNode && s.identity.SkippedRestore():
 		return kafkaerr.AwaitsMajority + ". " + membership.SkippedRestoreAdvice
 	case s.Controller() == raft.NoNode:

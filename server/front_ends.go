@@ -5,6 +5,7 @@ import (
 
 	"balsa/internal/httpserver"
 	"balsa/internal/memory"
+	"balsa/server/access"
 	"balsa/server/config"
 	"balsa/server/delivery"
 	"balsa/server/gateway"
@@ -22,6 +23,7 @@ import (
 type frontEnds struct {
 	descriptors resources.Descriptors
 	listeners   []*clientListener // at least one once open
+	anonymous   access.AnonymousListeners
 	kafka       *network.Listener
 	requests    *handler.Dispatcher
 	gateway     *gateway.Gateway   // lets the front ends in this process reach every node

@@ -49,6 +49,9 @@ func (s *Server) openListeners() error {
 		if opened.sockets, err = listen(s.platform, l.Address, s.logger); err != nil {
 			return fmt.Errorf("listen for Kafka clients: %w", err)
 		}
+		for _, socket := range opened.sockets {
+			s.frontEnds.anonymous.Add(socket.Addr(), l.Authenticates())
+		}
 		s.guide(opened)
 		s.frontEnds.listeners = append(s.frontEnds.listeners, opened)
 	}

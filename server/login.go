@@ -3,7 +3,8 @@ package server
 import (
 	"context"
 	"errors"
-	"slices"
+	"net"
+	"net/http"
 	"time"
 
 	"balsa/server/access"
@@ -32,15 +33,27 @@ func (s *Server) newLogin(audit *access.Audit) (*login, error) {
 // that have not logged in.
 func (s *Server) newAudit() *access.Audit { return access.NewAudit(s.logger, time.Now) }
 
-// needsLogin says whether a front end must know who its callers are. It need not if Kafka clients
-// can do everything without a user.
-func (s *Server) needsLogin() bool { return needsLogin(&s.config) }
+// isOpen says whether a caller who has connected to the address local may do everything without a
+// login, as it could at a listener for Kafka clients.
+func (s *Server) isOpen(local net.Addr) bool {
+	return !s.config.Authorize && s.frontEnds.anonymous.Admits(local)
+}
 
-func needsLogin(c *config.Config) bool { return c.Authorize || !admitsAnonymous(c) }
+// isOpenRequest is isOpen for HTTP.
+func (s *Server) isOpenRequest(r *http.Request) bool {
+	return !s.config.Authorize && s.frontEnds.anonymous.AdmitsRequest(r)
+}
 
-// admitsAnonymous says whether a listener serves Kafka clients without a login.
-func admitsAnonymous(c *config.Config) bool {
-	return slices.ContainsFunc(c.ClientListeners(), func(l config.Listener) bool { return !l.Authenticates() })
+// logAccess says what callers from other machines meet at a port, if that may surprise the operator.
+func (s *Server) logAccess(setting, address string, sockets []net.Listener) {
+	switch {
+	case (&clientListener{sockets: sockets}).isLocal():
+	case !s.isOpen(sockets[0].Addr()) && !s.config.HasLogins():
+		s.logger.Info("this port asks for a login at each address where Kafka clients cannot connect without one",
+			"setting", setting, "address", address, "remedy", "create users, or give listen the same host")
+	case s.isOpen(sockets[0].Addr()):
+		s.logger.Warn(openToStrangers, "addresses", []string{address})
+	}
 }
 
 // passwordLasts returns a context that ends with the present password of a user. Call it before the

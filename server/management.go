@@ -28,6 +28,7 @@ func (s *Server) openManagement() error {
 	if err != nil {
 		return fmt.Errorf("amqp-management-listen: %w", err)
 	}
+	s.logAccess("amqp-management-listen", s.config.AMQPManagementListen, sockets)
 	s.frontEnds.management = admin.New(admin.Config{Sockets: sockets, TLS: encryption, Only: api, Logger: s.logger})
 	return nil
 }

@@ -26,14 +26,12 @@ func (s *Server) openRegistry() error {
 	if err != nil {
 		return fmt.Errorf("registry-listen: %w", err)
 	}
-	port := registry.Port{Identify: gate.Identify, Lasts: gate.Lasts, Anonymous: gate.Anonymous}
+	port := registry.Port{Identify: gate.Identify, Lasts: gate.Lasts, Open: gate.Open, Anonymous: gate.Anonymous}
 	port.Connections = s.registryConnections()
 	if port.Sockets, port.TLS, err = s.listenHTTP(s.config.RegistryListen); err != nil {
 		return fmt.Errorf("registry-listen: %w", err)
 	}
-	if gate.Open && !(&clientListener{sockets: port.Sockets}).isLocal() {
-		s.logger.Warn(openToStrangers, "addresses", []string{s.config.RegistryListen})
-	}
+	s.logAccess("registry-listen", s.config.RegistryListen, port.Sockets)
 	s.frontEnds.registryPort = s.frontEnds.registry.Server(port)
 	return nil
 }

@@ -125,7 +125,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 		return nil, err
 	}
 	fitToMemory(&c, memory.Limit(), logger)
-	definitions, err := initial.ReadDefinitions(c.AMQPDefinitions, c.Secure || needsLogin(&c))
+	definitions, err := initial.ReadDefinitions(c.AMQPDefinitions, c.HasLogins())
 	if err != nil {
 		return nil, fmt.Errorf("amqp-definitions: %w", err)
 	}

@@ -21,9 +21,7 @@ func (s *Server) openSQS() error {
 	if err != nil {
 		return fmt.Errorf("sqs-listen: %w", err)
 	}
-	if !s.needsLogin() && !(&clientListener{sockets: sockets}).isLocal() {
-		s.logger.Warn(openToStrangers, "addresses", []string{s.config.SQSListen})
-	}
+	s.logAccess("sqs-listen", s.config.SQSListen, sockets)
 	bridge := s.newSQSBridge()
 	callers := newPerCaller(func(caller access.Caller) sqs.Queues {
 		return bridge.Queues(caller, queue.New(s.Client(caller)))
@@ -34,7 +32,7 @@ func (s *Server) openSQS() error {
 		Length:        bridge.Length,
 		Receiving:     bridge.Receiving,
 		Isolation:     s.contact,
-		Forward:       sqsbridge.Forward(s.peers, s.nodes),
+		Forward:       sqsbridge.Forward(s.peers, s.nodes, s.frontEnds.anonymous.AdmitsRequest),
 		Strangers:     s.newAudit(),
 		DiskEncrypted: s.config.SQSDiskEncrypted,
 		Limits:        sqs.DefaultLimits(),
@@ -43,8 +41,8 @@ func (s *Server) openSQS() error {
 		Logger:        s.logger,
 	}
 	c.Limits.Waiting = int(s.bounds.Limit(bounds.WaitingCalls))
-	if s.needsLogin() {
-		c.Key, c.Lasts = bridge.Key, s.guard.logins.Token
+	c.Open, c.Key, c.Lasts = s.isOpenRequest, bridge.Key, s.guard.logins.Token
+	if s.config.HasLogins() {
 		c.MaxConnections = s.maxConnections
 	}
 	if s.guard.authorizer != nil {

@@ -100,10 +100,10 @@ func TestGate(t *testing.T) {
 		change func(*http.Request)
 		want   int
 	}{
-		"open, from elsewhere":                {Gate{Open: true}, kmsg.ACLOperationDescribe, elsewhere, 200},
-		"open, profiles from here":            {Gate{Open: true}, kmsg.ACLOperationAlter, nil, 200},
-		"open, profiles from elsewhere":       {Gate{Open: true}, kmsg.ACLOperationAlter, elsewhere, 403},
-		"open, profiles under a foreign name": {Gate{Open: true}, kmsg.ACLOperationAlter, func(r *http.Request) { r.Host = "evil.example:9292" }, 403},
+		"open, from elsewhere":                {Gate{Open: always(true)}, kmsg.ACLOperationDescribe, elsewhere, 200},
+		"open, profiles from here":            {Gate{Open: always(true)}, kmsg.ACLOperationAlter, nil, 200},
+		"open, profiles from elsewhere":       {Gate{Open: always(true)}, kmsg.ACLOperationAlter, elsewhere, 403},
+		"open, profiles under a foreign name": {Gate{Open: always(true)}, kmsg.ACLOperationAlter, func(r *http.Request) { r.Host = "evil.example:9292" }, 403},
 		"no user":                             {users, kmsg.ACLOperationDescribe, nil, 401},
 		"a wrong password":                    {users, kmsg.ACLOperationDescribe, as("admin", "wrong"), 401},
 		"a user without rights":               {users, kmsg.ACLOperationDescribe, as("alice", "right"), 403},
@@ -134,7 +134,7 @@ func TestGate(t *testing.T) {
 }
 
 func TestPages(t *testing.T) {
-	c := withDefaults(Config{Gate: Gate{Open: true}})
+	c := withDefaults(Config{Gate: Gate{Open: always(true)}})
 	if status, body := get(c, "/", nil); status != http.StatusOK || !strings.Contains(body, "/readyz") {
 		t.Errorf("/: %d %s", status, body)
 	}

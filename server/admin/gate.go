@@ -18,11 +18,12 @@ import (
 
 // Gate decides who may see a page.
 type Gate struct {
-	// Open says that clients need no login anywhere on this node.
-	Open bool
-	// Anonymous says that a listener admits Kafka clients without a login. Only then do the ACLs
-	// decide about a request without a password. Otherwise it is refused, whatever they allow.
-	Anonymous bool
+	// Open says whether a request needs no login, and no ACLs restrict it. Nil: none is open.
+	Open func(*http.Request) bool
+	// Anonymous says whether the caller could reach a Kafka listener without a login. Only then do the
+	// ACLs decide about a request without a password. Otherwise it is refused, whatever they allow.
+	// Nil: no caller could.
+	Anonymous func(*http.Request) bool
 	// Login returns the user with this name and password. client is where the request comes from.
 	Login func(ctx context.Context, client access.Caller, user, password string) (acl.Principal, error)
 	// Lasts returns a context that ends when the present password of a user does. A page that takes
@@ -79,11 +80,11 @@ func stranger(r *http.Request) access.Caller {
 }
 
 // Identify returns the user of a request, or an error and its status. It needs a password unless the
-// gate is Open.
+// request is open.
 func (g *Gate) Identify(r *http.Request) (caller access.Caller, status int, err error) {
 	caller = stranger(r)
 	name, password, given := r.BasicAuth()
-	if g.Open {
+	if g.isOpen(r) {
 		return caller, 0, nil
 	}
 	if err := httpserver.CheckPasswordPath(r); err != nil {
@@ -103,7 +104,7 @@ func (g *Gate) Identify(r *http.Request) (caller access.Caller, status int, err 
 // admit returns an error, and its status, if the user of a request may not run an operation.
 func (g *Gate) admit(r *http.Request, needs kmsg.ACLOperation) (status int, err error) {
 	name, _, given := r.BasicAuth()
-	if g.Open || !given {
+	if g.isOpen(r) || !given {
 		return g.admitStranger(r, stranger(r), needs)
 	}
 	caller, status, err := g.Identify(r)
@@ -125,17 +126,20 @@ func (g *Gate) admit(r *http.Request, needs kmsg.ACLOperation) (status int, err 
 // The same holds if the ACLs allow the operation to clients without a login.
 func (g *Gate) admitStranger(r *http.Request, caller access.Caller, needs kmsg.ACLOperation) (status int, err error) {
 	by := g.authorizer()
-	allowed := g.Open || g.Anonymous && by != nil && access.NewRights(caller, by).MayCluster(needs)
+	anonymous := g.Anonymous != nil && g.Anonymous(r)
+	allowed := g.isOpen(r) || anonymous && by != nil && access.NewRights(caller, by).MayCluster(needs)
 	switch {
 	case allowed && (needs == kmsg.ACLOperationDescribe || isLocal(r)):
 		return 0, nil
-	case g.Open:
+	case g.isOpen(r):
 		g.Strangers.Refused(caller, r.Pattern, "not from this machine")
 		return http.StatusForbidden, errNotLocal
 	}
 	g.Strangers.Refused(caller, r.Pattern, "no login")
 	return http.StatusUnauthorized, errNoLogin
 }
+
+func (g *Gate) isOpen(r *http.Request) bool { return g.Open != nil && g.Open(r) }
 
 func (g *Gate) authorizer() *acl.Authorizer {
 	if g.Authorizer == nil {

@@ -33,12 +33,14 @@ func TestStrangers(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "http://localhost"+test.path, nil)
 		r.RemoteAddr = test.from
 		w := httptest.NewRecorder()
-		pages(withDefaults(Config{Gate: Gate{Anonymous: test.anonymous, Authorizer: everybody}})).ServeHTTP(w, r)
+		pages(withDefaults(Config{Gate: Gate{Anonymous: always(test.anonymous), Authorizer: everybody}})).ServeHTTP(w, r)
 		if w.Code != test.want || (w.Header().Get("WWW-Authenticate") != "") != test.challenge {
 			t.Errorf("%+v: %d %v", test, w.Code, w.Header())
 		}
 	}
 }
+
+func always(answer bool) func(*http.Request) bool { return func(*http.Request) bool { return answer } }
 
 func TestLongPageEndsWithItsPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -83,6 +83,12 @@ func defaultSecurity() Security {
 	}
 }
 
+// HasLogins reports whether the node enforces ACLs, or has a listener that asks for a login.
+func (c *Config) HasLogins() bool {
+	return c.Secure || c.Authorize ||
+		slices.ContainsFunc(c.ClientListeners(), func(l Listener) bool { return l.Authenticates() })
+}
+
 // PeerTLSMode returns PeerTLS with its default filled in.
 func (c *Config) PeerTLSMode() string {
 	switch {

@@ -44,6 +44,8 @@ type Config struct {
 	// Login returns the principal of a user with this password. If it is nil, nobody needs to log
 	// in.
 	Login func(ctx context.Context, client access.Caller, user, password string) (acl.Principal, error)
+	// Open says whether a request needs no login, although there is a Login. May be nil.
+	Open func(*http.Request) bool
 	// Lasts returns a context that ends when the present password of a user does. The sessions of
 	// the user end with it. Nil: they end by time and logout only.
 	Lasts func(user string) context.Context
@@ -59,8 +61,8 @@ type Config struct {
 	OwnRegistry func() bool
 	// ACLs says that the cluster enforces ACLs. People then get only the schemas of their topics.
 	ACLs bool
-	// OwnHost says whether a name is one of this broker's. It matters only without Login, see
-	// guard.
+	// OwnHost says whether a name is one of this broker's. It matters only for requests that
+	// need no login, see guard.
 	OwnHost func(name string) bool
 	// Connections returns those of Kafka clients to this node, whose id is Node.
 	Connections func() []Connection

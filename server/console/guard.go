@@ -35,7 +35,7 @@ func (c *Console) guard(next http.Handler) http.Handler {
 		} {
 			w.Header().Set(name, value)
 		}
-		if c.config.Login == nil && !c.isOwnHost(r.Host) {
+		if c.isOpen(r) && !c.isOwnHost(r.Host) {
 			c.config.Strangers.Refused(callerOf(r), "page", "asked for under a foreign host name")
 			http.Error(w, "This console needs no login, so it answers only to addresses and to names of this machine, not to "+
 				strings.ToValidUTF8(r.Host, "?")+". Open it by the broker's IP address, "+

@@ -22,11 +22,16 @@ const (
 	failedLogin = time.Second
 )
 
+// isOpen says whether a request needs no login.
+func (c *Console) isOpen(r *http.Request) bool {
+	return c.config.Login == nil || c.config.Open != nil && c.config.Open(r)
+}
+
 // identify returns the caller of a request, and a context that ends with its session; ok is false
 // if somebody has to log in first. It renews the cookie now and then.
 func (c *Console) identify(w http.ResponseWriter, r *http.Request) (caller access.Caller, lasts context.Context, ok bool) {
 	caller = callerOf(r)
-	if c.config.Login == nil {
+	if c.isOpen(r) {
 		return caller, context.Background(), true
 	}
 	cookie, err := r.Cookie(cookieName(r))
@@ -138,7 +143,7 @@ func (c *Console) showLogin(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
-	if c.config.Login == nil {
+	if c.isOpen(r) {
 		redirect(w, r, "/")
 		return
 	}

@@ -24,7 +24,7 @@ func (c *Console) bannerFor(caller access.Caller) *banner {
 // pollOutage answers an open page with the current banner. Nobody has asked for it, so it does not
 // keep the session alive. Nor does it lead to the login: the page may have a half-filled form.
 func (c *Console) pollOutage(w http.ResponseWriter, r *http.Request) {
-	caller, ok := callerOf(r), c.config.Login == nil
+	caller, ok := callerOf(r), c.isOpen(r)
 	if cookie, err := r.Cookie(cookieName(r)); !ok && err == nil {
 		caller.Principal, ok = c.config.Sessions.Peek(r.Context(), cookie.Value)
 	}

@@ -74,7 +74,7 @@ func (v *visit) show(status int, page, section, title string, data any) {
 	if _, seconds := now.Zone(); v.r.Method == http.MethodGet {
 		f.Offset = strconv.Itoa(seconds / 60)
 	}
-	if v.config.Login != nil {
+	if !v.isOpen(v.r) {
 		f.User = v.caller.Principal.Name
 	}
 	v.execute(v.w, v.r, status, page, "frame", f, v.withOwnNames)

@@ -46,8 +46,8 @@ func (v *visit) createUser() error {
 		Text:   "If the cluster enforces ACLs, a new user may do nothing until an ACL allows it.",
 		Fields: []field{{Name: "name", Label: "Name", Required: true}},
 	}
-	if v.config.Login == nil {
-		d.Warning = "This cluster lets everybody in without a password, and a new user does not change that."
+	if v.isOpen(v.r) {
+		d.Warning = "This cluster lets you in without a password, and a new user does not change that."
 	}
 	return v.askPassword(d, false, func(form url.Values) string { return typed(form, "name") })
 }
@@ -101,7 +101,7 @@ func (v *visit) askPassword(d *dialog, exists bool, userOf func(url.Values) stri
 
 func (v *visit) deleteUser() error {
 	ctx, name := v.r.Context(), v.r.URL.Query().Get("name")
-	if v.config.Login != nil && v.caller.Principal == acl.User(name) {
+	if !v.isOpen(v.r) && v.caller.Principal == acl.User(name) {
 		return &plainError{http.StatusConflict, "You are logged in as " + name, "Another administrator can delete this user."}
 	}
 	if err := v.ops.ExpectUser(ctx, name, true); err != nil {

@@ -27,7 +27,7 @@ func strangerOf(r *http.Request) access.Caller {
 // authenticate returns the call of the user who has signed a request.
 func (h *Handler) authenticate(r *http.Request, body []byte) (*call, error) {
 	c := &call{Handler: h, http: r, caller: strangerOf(r), lasts: context.Background()}
-	if h.config.Key == nil {
+	if h.config.Key == nil || h.config.Open != nil && h.config.Open(r) {
 		return c, nil
 	}
 	var key Key

@@ -61,6 +61,8 @@ type Config struct {
 	// MaxConnections returns the limit of the port. Each waiting call has a connection, so a user's
 	// share of the calls is its share of the port. May be nil.
 	MaxConnections func() int
+	// Open says whether a request needs no valid credentials. Nil: none does, unless Key is nil.
+	Open func(*http.Request) bool
 	// Key finds an access key by its id. If it is nil, clients need no valid credentials.
 	Key func(id string) (key Key, ok bool)
 	// Lasts returns a context that ends with an access key. Calls that wait, and move tasks, end with

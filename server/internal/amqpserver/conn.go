@@ -185,8 +185,8 @@ func (c *conn) handleMethod(m amqp.Method) *amqp.Error {
 	if !ok {
 		return amqp.Errorf(amqp.ChannelError, "unexpected method in connection state running")
 	}
-	if check := c.server.Password; check != nil {
-		if _, err := check(c.alive, c.caller, c.userName, update.Secret); err != nil {
+	if !c.isOpen() {
+		if _, err := c.server.Password(c.alive, c.caller, c.userName, update.Secret); err != nil {
 			return amqp.Errorf(amqp.NotAllowed, "New secret was refused")
 		}
 	}

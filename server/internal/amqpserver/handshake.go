@@ -127,9 +127,15 @@ func (s *Server) properties() amqp.Table {
 	}
 }
 
+// isOpen says whether the client needs no password.
+func (c *conn) isOpen() bool {
+	s := c.server
+	return s.Password == nil || s.Open != nil && s.Open(c.socket.Conn.LocalAddr())
+}
+
 func (c *conn) mechanisms() string {
 	switch {
-	case c.server.Password == nil:
+	case c.isOpen():
 		return "PLAIN AMQPLAIN ANONYMOUS"
 	case c.server.Certificate != nil && c.socket.Certificate != nil:
 		return "PLAIN AMQPLAIN EXTERNAL"
@@ -184,7 +190,7 @@ func (c *conn) logIn(m *amqp.ConnectionStartOK) (err error) {
 		return nil
 	}
 	var password string
-	if c.userName, password = m.Credentials(); s.Password == nil {
+	if c.userName, password = m.Credentials(); c.isOpen() {
 		return nil
 	}
 	login, err := s.Password(c.alive, c.caller, c.userName, password)

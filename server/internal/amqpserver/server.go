@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"log/slog"
+	"net"
 	"maps"
 	"runtime"
 	"slices"
@@ -47,6 +48,9 @@ type Config struct {
 	// Client returns the client that acts for a caller. Connections share batches if they get the
 	// same pointer.
 	Client func(access.Caller) *Client
+	// Open says whether a client that has connected to the address local gets in under any name, although
+	// there is a Password. May be nil.
+	Open func(local net.Addr) bool
 	// Password checks a password. nil: everybody gets in, under any name.
 	Password func(ctx context.Context, from access.Caller, user, password string) (Login, error)
 	// Certificate returns the user of a verified certificate. nil: certificates name nobody.

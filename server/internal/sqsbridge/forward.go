@@ -12,6 +12,7 @@ import (
 
 	"balsa/internal/httpserver"
 	"balsa/raft"
+	"balsa/server/access"
 	"balsa/server/gateway"
 	"balsa/server/internal/nodes"
 	"balsa/server/peer"
@@ -34,6 +35,8 @@ type sqsRequest struct {
 	Body   []byte      `json:"body"`
 	Client string      `json:"client"` // host:port
 	TLS    bool        `json:"tls,omitempty"`
+	// NeedsLogin says that the client could reach no anonymous listener of the forwarding node.
+	NeedsLogin bool `json:",omitempty"`
 }
 
 // Fields implements peer.Message.
@@ -44,20 +47,23 @@ type sqsResponse struct{ httpserver.Recording }
 // Fields implements peer.Message.
 func (r *sqsResponse) Fields(f *peer.Fields) { f.JSON(r) }
 
-// Forward implements sqs.Config.Forward.
-func Forward(peers *peer.Peers, table *nodes.Table) func(http.ResponseWriter, *http.Request, []byte) bool {
+// Forward implements sqs.Config.Forward. anonymous is access.AnonymousListeners.AdmitsRequest.
+func Forward(
+	peers *peer.Peers, table *nodes.Table, anonymous func(*http.Request) bool,
+) func(http.ResponseWriter, *http.Request, []byte) bool {
 	return func(w http.ResponseWriter, r *http.Request, body []byte) bool {
-		_, forwarded := w.(*httpserver.Recording)
-		return !forwarded && table.Withdrawn() && forward(peers, table, w, r, body)
+		if _, forwarded := w.(*httpserver.Recording); forwarded || !table.Withdrawn() {
+			return false
+		}
+		return forward(peers, table, w, r, sqsRequest{
+			ID: rand.Uint64(), Method: r.Method, Host: r.Host, URI: r.URL.RequestURI(), Header: r.Header, Body: body,
+			Client: r.RemoteAddr, TLS: r.TLS != nil, NeedsLogin: !anonymous(r),
+		})
 	}
 }
 
 // forward reports whether another node has answered the request.
-func forward(peers *peer.Peers, table *nodes.Table, w http.ResponseWriter, r *http.Request, body []byte) bool {
-	request := sqsRequest{
-		ID: rand.Uint64(), Method: r.Method, Host: r.Host, URI: r.URL.RequestURI(), Header: r.Header, Body: body,
-		Client: r.RemoteAddr, TLS: r.TLS != nil,
-	}
+func forward(peers *peer.Peers, table *nodes.Table, w http.ResponseWriter, r *http.Request, request sqsRequest) bool {
 	brokers := table.Brokers()
 	for _, i := range rand.Perm(len(brokers)) {
 		if brokers[i] == peers.Node() || !table.Serves(brokers[i], peer.SQS) {
@@ -109,7 +115,7 @@ func (s *forwardedServer) serve(ctx context.Context, _ raft.NodeID, q sqsRequest
 	case s.nodes.Stage(s.node) == nodes.Starting:
 		return response, errors.New("the node is starting")
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(access.ForwardedContext(ctx, !q.NeedsLogin))
 	defer cancel()
 	s.underWay.Store(q.ID, cancel)
 	defer s.underWay.Delete(q.ID)

@@ -120,9 +120,9 @@ func protectedPeers() protection {
 	}
 }
 
-// frontEndLogins is met if the ports for AMQP, SQS and HTTP ask for a password.
+// frontEndLogins is met if the ports for AMQP, SQS and HTTP ask other machines for a password.
 func frontEndLogins() protection {
-	anonymous := func(l config.Listener) bool { return !l.Authenticates() }
+	anonymous := func(l config.Listener) bool { return !l.Authenticates() && !isLoopback(&l) }
 	return protection{"authentication", "set BALSA_SECURE=true, and create the user", func(c *config.Config) bool {
 		return c.Authorize || c.Secure || !slices.ContainsFunc(c.ClientListeners(), anonymous)
 	}}
