@@ -24,7 +24,7 @@ func runPair(t *testing.T) (nodes [2]*Server) {
 	for i := range nodes {
 		c := config.Default()
 		c.NodeID, c.DataDir, c.Listen, c.AdminListen, c.Authorize = int32(i+1), t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", true
-		c.SuperUsers = []string{"User:root"}
+		c.SuperUsers, c.PeerTLS = []string{"User:root"}, config.PeerTLSOff
 		for j, port := range ports {
 			c.Peers = append(c.Peers, config.Peer{ID: int32(j + 1), Address: fmt.Sprint("127.0.0.1:", port)})
 		}

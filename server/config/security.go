@@ -53,8 +53,8 @@ type Security struct {
 
 	// PeerTLS says whether brokers encrypt their connections and prove that they belong to the
 	// cluster: off, optional (for the change of a running cluster), required. Empty: required with
-	// Secure, otherwise off.
-	PeerTLS     string `yaml:"peer-tls" koanf:"peer-tls" help:"TLS between nodes: off, optional (while a cluster changes) or required. Empty: required with secure, otherwise off."`
+	// Secure, and off without logins and ACLs. Other nodes with a peer port must set it.
+	PeerTLS     string `yaml:"peer-tls" koanf:"peer-tls" help:"TLS between nodes: off, optional (while a cluster changes) or required. Empty: required with secure, and off without logins and ACLs. Other nodes with a peer port must set it."`
 	PeerTLSCert string `yaml:"peer-tls-cert" koanf:"peer-tls-cert" help:"The file with the certificate that this node shows to the others, in PEM."`
 	PeerTLSKey  string `yaml:"peer-tls-key" koanf:"peer-tls-key" help:"The file with its private key."`
 	PeerTLSCA   string `yaml:"peer-tls-ca" koanf:"peer-tls-ca" help:"File with the CAs of peer certificates."`

@@ -138,6 +138,15 @@ func (s *Security) validatePeerTLS(v *validation) {
 	}
 }
 
+// validatePeerPort refuses a peer port that is open by mere omission on a node that guards its other
+// ports. Whoever reaches that port can join the cluster, and gets its records.
+func (c *Config) validatePeerPort(v *validation) {
+	v.check(c.PeerTLS != "" || c.Secure || !c.HasPeers() || !c.HasLogins(),
+		"peer-tls: must be set on a node with logins or ACLs, because anybody who reaches the peer port %s could join "+
+			"and read all records: set secure, or peer-tls=required with certificates, or peer-tls=off if only "+
+			"the nodes can reach that port", c.PeerAddress())
+}
+
 func (v *validation) word(name, value string, known []string) {
 	v.check(slices.Contains(known, value), "%s: %q%s", name, value, suggest(value, known))
 }

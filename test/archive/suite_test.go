@@ -100,6 +100,7 @@ func (s *suite) withoutArchive(nodes int, flags ...string) harness.Options {
 // super users.
 func (s *suite) prepare(o harness.Options) {
 	s.Helper()
+	o.Flags = append(o.Flags, "--peer-tls", "off")
 	o.Flags = append(o.Flags, "--sasl-mechanisms", "SCRAM-SHA-256", "--authorize", "--super-users", "User:ANONYMOUS")
 	c, err := harness.New(o)
 	s.Must(err)

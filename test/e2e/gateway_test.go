@@ -57,6 +57,7 @@ func inProcessOn(
 	for i, p := range peers {
 		c := config.Default()
 		c.NodeID, c.Peers, c.PeerListen, c.Listen, c.DataDir = p.ID, peers, p.Address, "127.0.0.1:0", filepath.Join(dir, strconv.Itoa(i))
+		c.PeerTLS = config.PeerTLSOff
 		change(&c)
 		brokers[i], err = server.NewOn(on[i], c, slog.New(slog.DiscardHandler))
 		must(t, err)
