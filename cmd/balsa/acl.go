@@ -32,7 +32,7 @@ shell replaces it. The same goes for groups and transactional ids. The groups of
 // aclTargets are the flags that name users and resources.
 type aclTargets struct {
 	User            []string `sep:"none" placeholder:"NAME" help:"User; * stands for everybody. May be repeated."`
-	Host            []string `placeholder:"IP" help:"Address that the user comes from (default: any)."`
+	Host            []string `placeholder:"IP" help:"Address or subnet that the user comes from (default: any)."`
 	Topic           []string `placeholder:"NAME" help:"Topics, such as orders, 'orders*' or '*'."`
 	Group           []string `placeholder:"NAME" help:"Consumer groups, share groups and streams groups."`
 	TransactionalID []string `name:"transactional-id" placeholder:"NAME" help:"Transactional ids of producers."`
@@ -71,7 +71,7 @@ func (t *aclTargets) principals() []string {
 
 func (t *aclTargets) hosts() ([]string, error) {
 	for _, host := range t.Host {
-		if err := operator.CheckHost(host); err != nil {
+		if err := acl.CheckHost(host); err != nil {
 			return nil, cli.Usagef("", "--host %w", err)
 		}
 	}

@@ -63,6 +63,9 @@ func (c *aclExplainCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if strings.Contains(hosts[0], "/") {
+		return cli.Usagef("", "--host %s: want one address, because the answer may differ within a subnet", hosts[0])
+	}
 	client, ctx, done, err := c.Kafka(ctx)
 	if err != nil {
 		return err

@@ -73,7 +73,7 @@ func (t *aclTargets) concerns(b acl.Binding) bool {
 	if len(users) > 0 && !slices.Contains(users, b.Principal) && b.Principal != acl.User(acl.Wildcard).String() {
 		return false
 	}
-	if len(t.Host) > 0 && !slices.Contains(t.Host, b.Host) && b.Host != acl.Wildcard {
+	if len(t.Host) > 0 && !slices.ContainsFunc(t.Host, b.CoversHost) {
 		return false
 	}
 	resources := t.resources()
@@ -128,7 +128,7 @@ func (c *aclRemoveCmd) Run(ctx context.Context, std *cli.Streams) error {
 	users := c.principals()
 	bindings = slices.DeleteFunc(bindings, func(b acl.Binding) bool {
 		fits := (len(users) == 0 || slices.Contains(users, b.Principal)) &&
-			(len(c.Host) == 0 || slices.Contains(c.Host, b.Host)) &&
+			(len(c.Host) == 0 || slices.ContainsFunc(c.Host, b.HasHost)) &&
 			(len(resources) == 0 || slices.Contains(resources, operator.ResourceOf(b))) &&
 			(len(allow)+len(deny) == 0 || b.Allow && slices.Contains(allow, b.Operation) || !b.Allow && slices.Contains(deny, b.Operation))
 		return !fits

@@ -71,7 +71,7 @@ const everybody = userType + ":" + Wildcard
 
 // names says whether the binding is for a principal that comes from host.
 func (b *Binding) names(principal, host string) bool {
-	return (b.Principal == principal || b.Principal == everybody) && (b.Host == Wildcard || b.Host == host)
+	return (b.Principal == principal || b.Principal == everybody) && b.CoversHost(host)
 }
 
 // includes says whether the binding is about an operation. A permission to read, write, delete or

@@ -45,7 +45,7 @@ type Binding struct {
 	Pattern   kmsg.ACLResourcePatternType // literal or prefixed
 	Name      string                      // of the resource; Wildcard with a literal pattern stands for all
 	Principal string                      // as text; User:* stands for everybody
-	Host      string                      // an IP address, or Wildcard
+	Host      string                      // an IP address, a subnet, or Wildcard; as it was written
 	Operation kmsg.ACLOperation
 	Allow     bool // false: deny
 }
@@ -120,7 +120,7 @@ func (f Filter) Matches(b Binding) bool {
 	return (f.Type == kmsg.ACLResourceTypeAny || f.Type == b.Type) &&
 		f.matchesName(b) &&
 		(f.Principal == nil || *f.Principal == b.Principal) &&
-		(f.Host == nil || *f.Host == b.Host) &&
+		(f.Host == nil || b.HasHost(*f.Host)) &&
 		(f.Operation == kmsg.ACLOperationAny || f.Operation == b.Operation) &&
 		(f.Permission == kmsg.ACLPermissionTypeAny || f.Permission == permission)
 }

@@ -49,7 +49,7 @@ func (w *world) deleteACLs(filters ...kmsg.DeleteACLsRequestFilter) []kmsg.Delet
 }
 
 // TestCreateACLs: the answers are those of Kafka 4.3.1. Only where that has an internal error or
-// closes the connection, the answer is INVALID_REQUEST.
+// closes the connection, the answer is INVALID_REQUEST. So is that for an ACL without an effect.
 func TestCreateACLs(t *testing.T) {
 	type creation = kmsg.CreateACLsRequestCreation
 	for _, test := range []struct {
@@ -58,9 +58,12 @@ func TestCreateACLs(t *testing.T) {
 	}{
 		{"", func(*creation) {}},
 		{"", func(c *creation) {
-			c.ResourceName, c.PermissionType, c.Host = "no such topic!", kmsg.ACLPermissionTypeDeny, "nonsense"
+			c.ResourceName, c.PermissionType, c.Host = "no such topic!", kmsg.ACLPermissionTypeDeny, "10.0.0.0/8"
 		}},
-		{"", func(c *creation) { c.Principal = "Group:" }},
+		{
+			"This ACL cannot be enforced: host db: want an IP address without a zone, a subnet such as 10.0.0.0/8, or *",
+			func(c *creation) { c.Host = "db" },
+		},
 		{"", func(c *creation) { c.ResourceType, c.ResourceName = kmsg.ACLResourceTypeCluster, "kafka-cluster" }},
 		{"", func(c *creation) {
 			c.ResourceType, c.ResourcePatternType, c.Operation = kmsg.ACLResourceTypeTransactionalId, kmsg.ACLResourcePatternTypePrefixed, 15

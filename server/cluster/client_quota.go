@@ -1,5 +1,7 @@
 package cluster
 
+import "net/netip"
+
 // QuotaBucket is a quota together with the clients that use it up. These are all clients with the
 // given User and ClientID. An empty one stands for any.
 type QuotaBucket struct {
@@ -49,10 +51,21 @@ func (img *Image) ClientQuota(key, user, clientID string) (b QuotaBucket, ok boo
 // ConnectionQuota returns the allowed number of new connections per second from an address. ok is
 // false if it has no quota.
 func (img *Image) ConnectionQuota(ip string) (limit float64, ok bool) {
-	for _, name := range [...]QuotaName{{QuotaNamed, ip}, {Match: QuotaDefault}} {
-		if limit, ok = img.Quotas[QuotaEntity{IP: name}][QuotaConnectionRate]; ok {
-			return limit, true
+	if client, err := netip.ParseAddr(ip); err == nil {
+		// An address has many spellings, and entities keep theirs. The lowest limit counts.
+		for entity, quotas := range img.Quotas {
+			if entity.IP.Match != QuotaNamed {
+				continue
+			}
+			address, _ := netip.ParseAddr(entity.IP.Name)
+			n, set := quotas[QuotaConnectionRate]
+			if set && address.Unmap().WithZone("") == client.Unmap().WithZone("") && (!ok || n < limit) {
+				limit, ok = n, true
+			}
 		}
 	}
-	return 0, false
+	if !ok {
+		limit, ok = img.Quotas[QuotaEntity{IP: QuotaName{Match: QuotaDefault}}][QuotaConnectionRate]
+	}
+	return limit, ok
 }

@@ -24,7 +24,7 @@ func parseConnectionOverrides(value string) (map[netip.Addr]int, error) {
 		if err != nil || n < 0 {
 			return nil, &partError{item, fmt.Errorf("%s is not a number of connections", limit)}
 		}
-		overrides[address.Unmap()] = int(n)
+		overrides[address.Unmap().WithZone("")] = int(n)
 	}
 	return overrides, nil
 }

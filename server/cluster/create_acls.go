@@ -88,5 +88,8 @@ func bindingOf(c *kmsg.CreateACLsRequestCreation) (acl.Binding, *failure) {
 	case len(b.Principal) > maxPrincipalBytes || len(b.Host) > maxPrincipalBytes:
 		return b, failf(kerr.InvalidRequest, "The principal or the host has more than %d bytes.", maxPrincipalBytes)
 	}
+	if err := b.Check(); err != nil {
+		return b, failf(kerr.InvalidRequest, "This ACL cannot be enforced: %v", err)
+	}
 	return b, nil
 }

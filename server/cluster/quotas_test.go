@@ -213,7 +213,9 @@ func TestConnectionQuota(t *testing.T) {
 	}
 	w.setQuota("ip=<default>", QuotaConnectionRate, 5)
 	w.setQuota("ip=127.0.0.1", QuotaConnectionRate, 6)
-	for ip, want := range map[string]float64{"127.0.0.1": 6, "127.0.0.2": 5} {
+	w.setQuota("ip=0:0:0:0:0:0:0:1", QuotaConnectionRate, 7)
+	w.setQuota("ip=::ffff:10.0.0.1", QuotaConnectionRate, 8)
+	for ip, want := range map[string]float64{"127.0.0.1": 6, "127.0.0.2": 5, "::1": 7, "10.0.0.1": 8} {
 		if got, ok := w.image.ConnectionQuota(ip); !ok || got != want {
 			t.Errorf("%s: %v, %v, want %v", ip, got, ok, want)
 		}

@@ -69,7 +69,7 @@ func (v *visit) addACLs() error {
 		Text: "A star alone stands for all users or names. A topic, group or id with a star at its end is a prefix. Commas separate several of them.",
 		Fields: []field{
 			{Name: "user", Label: "User", Value: v.r.URL.Query().Get("user"), Example: "a name, or *", Required: true, Half: true},
-			{Name: "host", Label: "From the IP address", Example: "any", Half: true},
+			{Name: "host", Label: "From the IP address or subnet", Example: "any", Half: true},
 			{Name: "rule", Label: "Rule", Kind: "select", Options: []string{asProducer, asConsumer, asWorker, allowOperations, denyOperations}},
 			{Name: "operations", Label: "Operations, if the rule asks for them", Example: "read, write, describe, create, delete, alter or all"},
 			{Name: "topic", Label: "Topic", Example: "orders, or orders*", Half: true},
@@ -117,7 +117,7 @@ func readGrant(form url.Values) (g operator.Grant, err error) {
 	default:
 		return g, errors.New("choose a rule")
 	}
-	return g, cmp.Or(err, operator.CheckHost(host))
+	return g, cmp.Or(err, acl.CheckHost(host), operator.CheckACLs(g.ACLs()))
 }
 
 func readResources(form url.Values) (resources []operator.Resource) {

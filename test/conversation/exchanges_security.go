@@ -152,7 +152,20 @@ func credentialExchanges() []Exchange {
 
 func securityDifferences() map[string]difference {
 	const internal = "Kafka answers UNKNOWN_SERVER_ERROR"
+	const unenforceable = "Kafka stores ACLs that have no effect, such as one for a host name; they are refused here"
+	stored := difference{unenforceable, `":a"|"User:",|nonsense|no topic's name|` +
+		`"\*","ResourcePatternType":"PREFIXED"|"User:a","Host":"\*","Operation":"ALL"|^ *\]}`}
 	return map[string]difference{
+		"CreateACLs v3: ACLs of all kinds":                      {unenforceable, `"ErrorCode":0|cannot be enforced`},
+		"DescribeACLs v3: all ACLs":                             stored,
+		"DescribeACLs v3: what matches t":                       stored,
+		"DescribeACLs v3: what matches *":                       stored,
+		"DescribeACLs v3: what matches any name":                stored,
+		"DescribeACLs v3: prefixed ACLs":                        stored,
+		"DescribeACLs v3: the ACLs of a principal":              stored,
+		"DescribeACLs v3: what denies":                          {unenforceable, ""},
+		"DeleteACLs v3: delete with overlapping filters":        stored,
+		"DeleteACLs v3: delete everything":                      stored,
 		"CreateACLs v3: an ACL for any type":                    {internal, ""},
 		"CreateACLs v3: an ACL with the pattern of a filter":    {internal, ""},
 		"AlterUserSCRAMCredentials v0: both mechanisms at once": {"KIP-554 allows it; Kafka's controller counts users in place of credentials", ""},

@@ -33,7 +33,7 @@ func startGuarded(t *testing.T) *guarded {
 		listen := slices.Index(n.Argv, "--listen")
 		return append(slices.Delete(n.Argv, listen, listen+2), "--listeners", "PLAINTEXT://"+n.Address+" SASL_PLAINTEXT://"+g.logins[n.ID-1],
 			"--peer-tls", "off",
-"--sasl-mechanisms", "SCRAM-SHA-256", "--authorize", "--super-users", "User:ANONYMOUS", "--log-level", "warn")
+			"--sasl-mechanisms", "SCRAM-SHA-256", "--authorize", "--super-users", "User:ANONYMOUS", "--log-level", "warn")
 	}})
 	_, err = g.Admin.AlterUserSCRAMs(within(t), nil, []kadm.UpsertSCRAM{{User: "team", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"}})
 	must(t, err)

@@ -58,6 +58,9 @@ func (m *Mirror) addACLs(ctx context.Context) error {
 	if extra := len(has) - (len(wanted) - len(missing)); extra > 0 {
 		m.tell("the target has %s that the source lacks; they stay", human.Plural(int64(extra), "ACL"))
 	}
+	if err := operator.CheckACLs(missing); err != nil { // before any chunk, because another may hold a deny
+		return stopf("no ACL is copied until the source has replaced or removed one: %v", err)
+	}
 	for chunk := range slices.Chunk(missing, aclsAtOnce) {
 		added, failed := target.AddACLs(ctx, chunk)
 		if len(added) > 0 {

@@ -49,8 +49,22 @@ func inOrder(bindings []acl.Binding) []acl.Binding {
 	return slices.Collect(new(acl.Set).With(bindings...).All())
 }
 
-// AddACLs adds ACLs. It returns the ones that the cluster has now, also after an error.
+// CheckACLs returns an error that names the first ACL that cannot be enforced.
+func CheckACLs(bindings []acl.Binding) error {
+	for _, b := range bindings {
+		if err := b.Check(); err != nil {
+			return fmt.Errorf("the ACL %q cannot be enforced: %w", b, err)
+		}
+	}
+	return nil
+}
+
+// AddACLs adds ACLs. It returns the ones that the cluster has now, also after an error. It adds none if
+// one cannot be enforced: the others could allow what that one denies.
 func (c *Cluster) AddACLs(ctx context.Context, bindings []acl.Binding) (added []acl.Binding, err error) {
+	if err := CheckACLs(bindings); err != nil {
+		return nil, err
+	}
 	req := kmsg.NewPtrCreateACLsRequest()
 	for _, b := range bindings {
 		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{

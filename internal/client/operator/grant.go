@@ -2,7 +2,6 @@ package operator
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
@@ -61,14 +60,6 @@ func ParseOperation(name string) (kmsg.ACLOperation, error) {
 
 // Principal writes a user as Kafka does. The name may have the prefix User: already.
 func Principal(user string) string { return acl.User(strings.TrimPrefix(user, "User:")).String() }
-
-// CheckHost fails unless an ACL can name the host.
-func CheckHost(host string) error {
-	if host != acl.Wildcard && net.ParseIP(host) == nil {
-		return fmt.Errorf("%s: want an IP address", host)
-	}
-	return nil
-}
 
 // Grant describes ACLs by operations and roles.
 type Grant struct {
