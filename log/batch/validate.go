@@ -21,9 +21,9 @@ type Limits struct {
 	// MaxInflatedRecord limits each record of a compressed batch, in bytes after decompression
 	// (max.decompressed.message.bytes).
 	MaxInflatedRecord int64
-	// HeaderPrefix is no limit: Summary.HasHeaderPrefix tells whether a header's key begins with it.
-	// It has at most 64 bytes.
-	HeaderPrefix string
+	// HeaderPrefixes are no limit: Summary.HasHeaderPrefix tells whether a header's key begins with one
+	// of them. Each has at most maxPrefixBytes.
+	HeaderPrefixes []string
 }
 
 // Summary is the result of validating a batch.
@@ -37,8 +37,7 @@ type Summary struct {
 	MinTimestamp int64
 	// WithoutKey is the number of records without a key. A compacted topic refuses them.
 	WithoutKey int32
-	// HasHeaderPrefix says that the key of some header begins with Limits.HeaderPrefix. It is false
-	// if that is empty.
+	// HasHeaderPrefix says that the key of some header begins with one of Limits.HeaderPrefixes.
 	HasHeaderPrefix bool
 }
 
@@ -73,8 +72,8 @@ func validate(b []byte, limits Limits, in Inspection) (Summary, error) {
 	if err := checkProduced(h, limits); err != nil {
 		return Summary{}, err
 	}
-	w := walk{base: h.BaseTimestamp, count: h.Count, minTimestamp: math.MaxInt64, maxTimestamp: NoTimestamp, prefix: limits.HeaderPrefix}
-	w.in, w.maxInflated = in, limits.MaxInflatedRecord
+	w := walk{base: h.BaseTimestamp, count: h.Count, minTimestamp: math.MaxInt64, maxTimestamp: NoTimestamp}
+	w.in, w.maxInflated, w.prefixes = in, limits.MaxInflatedRecord, limits.HeaderPrefixes
 	if err := w.all(h.Codec(), b[HeaderLen:], limits.MaxInflate); err != nil {
 		return Summary{}, err
 	}

@@ -16,7 +16,7 @@ type walk struct {
 	withoutKey   int32
 	minTimestamp int64
 	maxTimestamp int64
-	prefix       string // Limits.HeaderPrefix
+	prefixes     []string // Limits.HeaderPrefixes
 	hasPrefix    bool
 	maxInflated  int64 // Limits.MaxInflatedRecord
 	in           Inspection
@@ -54,10 +54,16 @@ func tooManyHeaders(seq int32, headers int64) error {
 	return fmt.Errorf("%w: record %d has %d headers, at most %d allowed", ErrInvalidRecord, seq, headers, maxHeaders)
 }
 
+// maxPrefixBytes bounds each of Limits.HeaderPrefixes.
+const maxPrefixBytes = 64
+
 // headerKey looks at a header. p begins with its key, including the length.
 func (w *walk) headerKey(p []byte) {
-	if n, at := varint(p, 0); at >= 0 && n >= int64(len(w.prefix)) && len(p)-at >= len(w.prefix) {
-		w.hasPrefix = w.hasPrefix || string(p[at:at+len(w.prefix)]) == w.prefix
+	n, at := varint(p, 0)
+	for _, prefix := range w.prefixes {
+		if at >= 0 && n >= int64(len(prefix)) && len(p)-at >= len(prefix) && string(p[at:at+len(prefix)]) == prefix {
+			w.hasPrefix = true
+		}
 	}
 }
 
@@ -104,7 +110,7 @@ func (w *walk) record(p []byte, seq int32) error {
 		return tooManyHeaders(seq, headers)
 	}
 	for ; headers > 0; headers-- {
-		if w.prefix != "" {
+		if len(w.prefixes) > 0 {
 			w.headerKey(p[i:])
 		}
 		at := i
@@ -259,8 +265,8 @@ func (w *walk) large(b *bounded, seq int32) error {
 		return tooManyHeaders(seq, headers)
 	}
 	for ; headers > 0 && b.err == nil; headers-- {
-		if w.prefix != "" {
-			p, _ := b.r.Peek(binary.MaxVarintLen64 + len(w.prefix)) // b.bytes reports what is missing
+		if len(w.prefixes) > 0 {
+			p, _ := b.r.Peek(binary.MaxVarintLen64 + maxPrefixBytes) // b.bytes reports what is missing
 			w.headerKey(p)
 		}
 		if w.in.Inspector != nil && w.in.largeHeader(b) {

@@ -97,6 +97,16 @@ func (r *Rights) MayCluster(op kmsg.ACLOperation) bool {
 	return r.May(op, kmsg.ACLResourceTypeCluster, acl.ClusterName)
 }
 
+// UserID returns the only name that the caller may give as the sender of a message, or "" if it may give
+// any. Whoever may alter the cluster can set any user's password, so it may also copy their messages. The
+// front end has checked the messages of a Routed caller.
+func (r *Rights) UserID() string {
+	if r == nil || r.caller.Routed || r.MayCluster(kmsg.ACLOperationAlter) {
+		return ""
+	}
+	return r.caller.Principal.Name
+}
+
 // MayAny says whether the caller may run an operation on at least one resource of a type.
 func (r *Rights) MayAny(op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
 	return r == nil || r.by == nil || r.by.DecideAny(r.caller.Principal, r.host, op, kind)

@@ -147,6 +147,7 @@ func (r localReplica) produceFrom(from sender, b batch.Batch, v *partition.Verif
 		mayWrite = from.mayWrite
 	}
 	by := partition.Sender{Client: from.clientID, MayWrite: mayWrite, OnFull: from.onFull, Registry: from.registry}
+	by.User = from.rights.UserID()
 	a, err := r.ProduceBy(by, b, v)
 	if err != nil {
 		return nil, err // not a nil *partition.Append in a non-nil interface

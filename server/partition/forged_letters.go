@@ -30,9 +30,9 @@ func (p *Partition) posesAsLetter(rec *batch.Record, mayWrite func(topic string)
 	})
 }
 
-// markForged returns b, or a copy in which the records that pose as dead letters are marked. b was
-// validated, and has the header h. Errors are those of package batch.
-func (p *Partition) markForged(b batch.Batch, h *batch.Header, mayWrite func(topic string) bool) (batch.Batch, error) {
+// markForged returns b, or a copy in which the records that pose as dead letters or as another
+// user's are marked. b was validated, and has the header h. Errors are those of package batch.
+func (p *Partition) markForged(b batch.Batch, h *batch.Header, opts *produceOptions) (batch.Batch, error) {
 	p.slots <- struct{}{}
 	defer func() { <-p.slots }()
 	mark := batch.RecordHeader{Key: []byte(queueing.UnverifiedHeader), Value: []byte("true")}
@@ -43,12 +43,13 @@ func (p *Partition) markForged(b batch.Batch, h *batch.Header, mayWrite func(top
 	for all.Next() {
 		rec := all.Record()
 		if size += rec.Size() + recordOverhead*(1+len(rec.Headers)); size > maxMarkedBytes {
-			return nil, fmt.Errorf("%w: a batch with %s* headers may take %d bytes when it is decoded",
-				batch.ErrTooLarge, queueing.DeadLetterHeaderPrefix, maxMarkedBytes)
+			return nil, fmt.Errorf("%w: a batch with the headers %s* or %s may take %d bytes when it is decoded",
+				batch.ErrTooLarge, queueing.DeadLetterHeaderPrefix, queueing.UserIDHeader, maxMarkedBytes)
 		}
-		if rec = cloneRecord(&rec); p.posesAsLetter(&rec, mayWrite) {
+		if rec = cloneRecord(&rec); p.posesAsLetter(&rec, opts.mayWrite) {
 			rec.Headers, marked = slices.Insert(rec.Headers, 0, mark), true
 		}
+		marked = opts.user != "" && renameForgedUser(&rec, opts.user) || marked
 		records = append(records, rec)
 	}
 	if err := all.Err(); err != nil || !marked {

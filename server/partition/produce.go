@@ -63,16 +63,18 @@ func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
 type Sender struct {
 	Client   string                  // its id, for warnings about its records
 	MayWrite func(topic string) bool // nil: it may write to all topics
+	// User is the only name that its records may have as queueing.UserIDHeader. Empty: any. It needs MayWrite.
+	User     string
 	OnFull   queueing.OnFull
 	Registry bool // it is the schema registry
 }
 
 // ProduceBy is Produce for a client. It marks the records that pose as dead letters of topics to
-// which the client may not write.
+// which the client may not write, and those that name another user as their sender.
 func (p *Partition) ProduceBy(from Sender, b batch.Batch, v *Verification) (*Append, error) {
 	return p.produce(b, v, produceOptions{
 		minSpace: raft.SpaceAmple, maxBytes: largestBatch(p.config.Load()),
-		mayWrite: from.MayWrite, client: from.Client, onFull: from.OnFull, registry: from.Registry,
+		mayWrite: from.MayWrite, user: from.User, client: from.Client, onFull: from.OnFull, registry: from.Registry,
 	})
 }
 
@@ -101,6 +103,7 @@ type produceOptions struct {
 	registry   bool       // the client is the schema registry
 	// mayWrite says to which topics the client may write; nil: to all.
 	mayWrite func(topic string) bool
+	user     string // Sender.User
 	client   string // its id
 	onFull   queueing.OnFull
 	// inspector is nil for dead letters and ticks: nobody could correct their headers.

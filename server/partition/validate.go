@@ -9,6 +9,12 @@ import (
 	"balsa/server/cluster"
 )
 
+// The beginnings of the headers that the broker vouches for, without and with the sender's name.
+var (
+	letterHeaders  = []string{queueing.DeadLetterHeaderPrefix}
+	vouchedHeaders = []string{queueing.DeadLetterHeaderPrefix, queueing.UserIDHeader}
+)
+
 // validate checks a produced batch against the limits, the format and the topic's
 // configuration. Then it sets the timestamps that are the broker's to set, and applies
 // compression.type. It returns the batch to store: b itself, or a copy. Errors are those of package
@@ -20,7 +26,10 @@ func (p *Partition) validate(b batch.Batch, opts *produceOptions) (batch.Batch, 
 		limits.MaxInflatedRecord = c.MaxDecompressedBytes
 	}
 	if opts.mayWrite != nil {
-		limits.HeaderPrefix = queueing.DeadLetterHeaderPrefix
+		limits.HeaderPrefixes = letterHeaders
+		if opts.user != "" {
+			limits.HeaderPrefixes = vouchedHeaders
+		}
 	}
 	s, err := batch.Inspect(b, limits, opts.inspector.inspection())
 	if err != nil {
@@ -39,7 +48,7 @@ func (p *Partition) validate(b batch.Batch, opts *produceOptions) (batch.Batch, 
 		}
 	}
 	if s.HasHeaderPrefix {
-		if b, err = p.markForged(b, &s.Header, opts.mayWrite); err != nil {
+		if b, err = p.markForged(b, &s.Header, opts); err != nil {
 			return nil, batch.Header{}, err
 		}
 	}

@@ -40,7 +40,7 @@ var propertyHeaders = [amqp.PropertyCount]string{
 	amqp.DeliveryMode: "amqp.delivery-mode", amqp.Priority: "amqp.priority",
 	amqp.CorrelationID: "amqp.correlation-id", amqp.ReplyTo: "amqp.reply-to", amqp.Expiration: "amqp.expiration",
 	amqp.MessageID: "amqp.message-id", amqp.SentAt: "amqp.timestamp", amqp.Type: "amqp.type",
-	amqp.UserID: "amqp.user-id", amqp.AppID: "amqp.app-id", amqp.ClusterID: "amqp.cluster-id",
+	amqp.UserID: queueing.UserIDHeader, amqp.AppID: "amqp.app-id", amqp.ClusterID: "amqp.cluster-id",
 }
 
 // isReserved says whether only brokers may write a record header. A publisher's header of that name

@@ -175,7 +175,8 @@ func checkHeaderName(name string) error {
 	switch {
 	case name == "":
 		return errors.New("a header has no name")
-	case name == IDHeader || IsOrigin(name) || strings.HasPrefix(name, queueing.DeadLetterHeaderPrefix):
+	case name == IDHeader || IsOrigin(name) || name == queueing.UserIDHeader ||
+		strings.HasPrefix(name, queueing.DeadLetterHeaderPrefix):
 		return fmt.Errorf("header %.80q is the broker's: leave it out", name)
 	}
 	return nil
