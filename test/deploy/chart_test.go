@@ -82,9 +82,10 @@ func balsa(t *testing.T, args ...string) string {
 }
 
 // render returns the objects of the chart with these values, by their kind.
-func render(t *testing.T, values string) map[string][]object {
+func render(t *testing.T, values string, flags ...string) map[string][]object {
 	t.Helper()
-	text := run(t, values, cmp.Or(os.Getenv("HELM"), "helm"), "template", "balsa", "../../deploy/helm/balsa", "--values", "-")
+	flags = append([]string{"template", "balsa", "../../deploy/helm/balsa", "--values", "-"}, flags...)
+	text := run(t, values, cmp.Or(os.Getenv("HELM"), "helm"), flags...)
 	objects := map[string][]object{}
 	for document := range strings.SplitSeq(text, "\n---\n") {
 		var o object
@@ -153,7 +154,7 @@ func TestChartSettings(t *testing.T) {
 		}
 		return balsa(t, "server", "--config", file, "--print-config")
 	}
-	rendered := render(t, "settings: "+settings)["ConfigMap"][0].Data["balsa.conf"]
+	rendered := render(t, "secrets: {admin: a, authority: b}\nsettings: "+settings)["ConfigMap"][0].Data["balsa.conf"]
 	if got, want := read(rendered), read(settings); got != want {
 		t.Errorf("the server reads\n%s\nas\n%s\nwant\n%s", rendered, got, want)
 	}

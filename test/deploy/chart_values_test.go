@@ -25,7 +25,10 @@ func template(t *testing.T, values string) string {
 
 func TestChartValues(t *testing.T) {
 	const (
-		balancers = "external: {type: LoadBalancer, host: 'b-{id}.example', annotations: {name: 'b-{id}'}}"
+		open      = "allowAnonymous: true\n"
+		own       = "secrets: {admin: a, authority: b}\n"
+		sasl      = "ingress: {console: c}\nsettings:\n  sasl-mechanisms: PLAIN\n"
+		balancers = open + "external: {type: LoadBalancer, host: 'b-{id}.example', annotations: {name: 'b-{id}'}}"
 		placed    = "{imagePullSecrets: [{name: r}], nodeSelector: {a: b}, tolerations: [{key: k}], affinity: {c: d}}"
 	)
 	for _, c := range []struct {
@@ -44,25 +47,41 @@ func TestChartValues(t *testing.T) {
 		{balancers, "advertise=b-$(BALSA_NODE_ID).example:9094", 1},
 		{balancers, `{"name":"b-2"}`, 1},
 		{balancers, ",b-bootstrap.example", 1},
-		{"external: {type: NodePort, host: localhost, firstNodePort: 30100}", "localhost:3010$(BALSA_NODE_ID)", 1},
-		{"external: {type: NodePort, host: localhost}", "externalTrafficPolicy", 0},
-		{"{external: {type: NodePort}, settings: {amqp_listen: ':5672'}}", "nodePort: 31087", 1},
+		{
+			open + "external: {type: NodePort, host: localhost, firstNodePort: 30100}",
+			"localhost:3010$(BALSA_NODE_ID)", 1,
+		},
+		{open + "external: {type: NodePort, host: localhost}", "externalTrafficPolicy", 0},
+		{open + "external: {type: NodePort}\nsettings: {amqp_listen: ':5672'}", "nodePort: 31087", 1},
 
 		// With the wrong scheme, the liveness probe would restart healthy nodes.
 		{"{}", "scheme: HTTP}", 1},
 		{"settings: {secure: 'false'}", "scheme: HTTPS}", 0},
-		{"settings: {secure: 'True'}", "scheme: HTTPS}", 1},
+		{own + "settings: {secure: 'True'}", "scheme: HTTPS}", 1},
 		{"settings: {tls-cert: /c.pem}", "scheme: HTTPS}", 1},
 		{"settings: {TLS_cert: /c.pem}", "scheme: HTTPS}", 1},
-		{"settings: {Secure: 't'}", "scheme: HTTPS}", 1},
+		{own + "settings: {Secure: 't'}", "scheme: HTTPS}", 1},
 		{"env: [{name: BALSA_SECURE, value: 'true'}]", "tcpSocket", 1},
 
 		{"{settings: {secure: true}, secrets: {admin: a, authority: b}}", "kind: Secret", 0},
 
-		{"secure: true", "did you mean settings.secure?", 1},
-		{"replicaCount: 5", "did you mean nodes?", 1},
-		{"{replicaCount: 3, secure: false}", "did you mean", 0},
-		{"nodes: three", "must be a number", 1},
+		{"settings: {secure: true}", "cannot read Secrets back", 1},
+		{"{settings: {secure: true}, secrets: {admin: a}}", "cannot read Secrets back", 1},
+
+		{"external: {type: NodePort}", "without logins", 1},
+		{"external: {type: LoadBalancer, host: 'b-{id}'}", "without logins", 1},
+		{"ingress: {console: c}", "without logins", 1},
+		{"{ingress: {sqs: s}, settings: {sqs-listen: ':9324', tls-cert: /c.pem}}", "without logins", 1},
+		{"{ingress: {console: c}, env: [{name: BALSA_SECURE, value: 'false'}]}", "without logins", 1},
+		{own + "ingress: {console: c}\nsettings: {secure: true}", "kind: Ingress", 1},
+		{sasl, "settings.peer-tls: must be set", 1},
+		{sasl + "  peer-tls: 'off'", "kind: Ingress", 1},
+
+		{"setting: {secure: true}", "'setting' not allowed", 1},
+		{"replicaCount: 5", "'replicaCount' not allowed", 1},
+		{"storage: {class: fast}", "'class' not allowed", 1},
+		{"allowAnonymous: 'false'", "want null or boolean", 1},
+		{"nodes: three", "want null or integer", 1},
 		{"external: {type: nodeport}", "must be NodePort or LoadBalancer", 1},
 		{"external: {type: LoadBalancer, host: b.example}", "a name for each node", 1},
 		{"external: {type: NodePort, firstNodePort: 30001}", "must end in 0", 1},
@@ -81,7 +100,7 @@ func TestChartValues(t *testing.T) {
 
 func TestChartMakesACAThatNodesTake(t *testing.T) {
 	secrets := map[string]string{}
-	for _, secret := range render(t, "settings: {secure: true}")["Secret"] {
+	for _, secret := range render(t, "settings: {secure: true}", emptyCluster(t)...)["Secret"] {
 		for key, encoded := range secret.Data {
 			value, _ := base64.StdEncoding.DecodeString(encoded)
 			secrets[key] = string(value)

@@ -99,7 +99,7 @@ func (r *release) awaitBackup(archive string) {
 func TestOpenCluster(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
-	r.must(r.install("{nodes: 1, ingress: {console: console.example.com}}", wait))
+	r.must(r.install("{nodes: 1, allowAnonymous: true, ingress: {console: console.example.com}}", wait))
 	r.must(r.kubectlWith("a\nb\n", "exec -i balsa-0 -- balsa produce orders"))
 	console := r.exposeConsole()
 	for name, want := range map[string]string{

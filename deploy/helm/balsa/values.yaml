@@ -29,7 +29,8 @@ resources:
 #   log-retention-ms: 3d
 settings: {}
 
-# With settings.secure, the chart makes these Secrets, unless you name your own.
+# With settings.secure, the chart makes these Secrets, unless you name your own. Argo CD and
+# `helm template` need your own.
 secrets:
   admin: "" # with the key password; default: RELEASE-admin
   authority: "" # with the key authority.pem, a CA and its private key; default: RELEASE-authority
@@ -52,6 +53,9 @@ ingress:
   className: ""
   annotations: {}
   tlsSecret: "" # with the certificate of these names
+
+# Lets `external` and `ingress` publish a cluster without logins. Whoever reaches it may then do everything.
+allowAnonymous: false
 
 # More names under which clients reach the nodes. The console answers to them, and the certificates have them.
 extraNames: []

@@ -1,17 +1,6 @@
 {{- /* Refuses values that cannot do what their author means. */ -}}
 {{- define "balsa.checkValues" -}}
 {{- $settings := include "balsa.settings" . | fromJson -}}
-{{- if and .Values.secure (not (include "balsa.secure" .)) -}}
-{{- fail "secure: the chart has no such value, and the cluster would be open: did you mean settings.secure?" -}}
-{{- end -}}
-{{- range $wrong := list "replicas" "replicaCount" -}}
-{{- if ne (get $.Values $wrong | default $.Values.nodes | toString) (toString $.Values.nodes) -}}
-{{- fail (printf "%s: the chart has no such value: did you mean nodes?" $wrong) -}}
-{{- end -}}
-{{- end -}}
-{{- if not (regexMatch "^[0-9]+$" (toString .Values.nodes)) -}}
-{{- fail (printf "nodes: %v: must be a number" .Values.nodes) -}}
-{{- end -}}
 {{- if and (.Values.ingress).sqs (not (get $settings "sqs-listen")) -}}
 {{- fail "ingress.sqs: needs settings.sqs-listen, such as :9324" -}}
 {{- end -}}
@@ -39,6 +28,17 @@
 {{- else if and (eq . "NodePort") (gt (add $.Values.nodes $.Values.joined) 10) -}}
 {{- fail "external.type: NodePort serves up to 10 nodes: use LoadBalancer" -}}
 {{- end -}}
+{{- end -}}
+
+{{- $logins := include "balsa.logins" . -}}
+{{- range $name, $value := dict "external.type" (.Values.external).type "ingress.console" (.Values.ingress).console "ingress.sqs" (.Values.ingress).sqs -}}
+{{- if and $value (not $logins) (not $.Values.allowAnonymous) -}}
+{{- fail (printf "%s: would publish a cluster without logins, where everybody may do everything: set settings.secure=true, or allowAnonymous=true" $name) -}}
+{{- end -}}
+{{- end -}}
+{{- $guarded := or $logins (regexMatch "^(?i)(true|yes|on|y|t|1)$" (toString $settings.authorize)) -}}
+{{- if and $guarded (not (include "balsa.secure" .)) (not (hasKey $settings "peer-tls")) (not (regexMatch "\"BALSA_(PEER_TLS|SECURE)\"" (toJson .Values.env))) -}}
+{{- fail "settings.peer-tls: must be set with logins or ACLs, or any pod could join the cluster: set settings.secure=true, or peer-tls to required or \"off\"" -}}
 {{- end -}}
 {{- end }}
 

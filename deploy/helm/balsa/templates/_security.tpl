@@ -15,6 +15,13 @@ does not follow. */ -}}
 {{- end -}}
 {{- end }}
 
+{{- /* "true" if the settings make every client log in, with a password or a certificate. */ -}}
+{{- define "balsa.logins" -}}
+{{- $protocol := include "balsa.protocol" . -}}
+{{- $certificates := get (include "balsa.settings" . | fromJson) "tls-client-auth" | toString | lower | eq "required" -}}
+{{- if or (hasPrefix "SASL_" $protocol) (and (eq $protocol "SSL") $certificates) }}true{{ end -}}
+{{- end }}
+
 {{- /* The name of the Secret "admin" or "authority". */ -}}
 {{- define "balsa.secret" -}}
 {{- get (.root.Values.secrets | default dict) .kind | default (printf "%s-%s" .root.Release.Name .kind) -}}

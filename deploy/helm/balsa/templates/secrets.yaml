@@ -11,6 +11,10 @@ metadata:
 
 {{- if and (include "balsa.secure" .) (not (include "balsa.selfMade" .)) }}
 {{- $own := .Values.secrets | default dict }}
+{{- /* With a cluster to ask, a lookup without a name returns a list, even an empty one. Without, it returns nothing. */}}
+{{- if and (not (and $own.admin $own.authority)) (not (lookup "v1" "Secret" .Release.Namespace "")) }}
+{{- fail "secrets: this rendering cannot read Secrets back, so each would make another password and CA: use helm install, or name your own Secrets in secrets.admin and secrets.authority" }}
+{{- end }}
 {{- if not $own.admin }}
 {{- $old := lookup "v1" "Secret" .Release.Namespace (printf "%s-admin" .Release.Name) }}
 {{- include "balsa.secretHead" (dict "root" . "kind" "admin") }}
