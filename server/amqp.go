@@ -25,7 +25,7 @@ func (s *Server) openAMQP() error {
 	}
 	c.Open = s.isOpen
 	c.Password = func(ctx context.Context, from access.Caller, name, password string) (amqpserver.Login, error) {
-		lasts := s.guard.logins.User(name, s.Image().Version)
+		lasts := s.passwordLasts(name)
 		user, err := login.check(ctx, from, name, password)
 		return amqpserver.Login{User: user, Lasts: lasts}, err
 	}

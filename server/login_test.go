@@ -51,10 +51,10 @@ func TestLoginsEnd(t *testing.T) {
 	if first() || !second() {
 		t.Errorf("after a new password the old session works: %v, a new one: %v", first(), second())
 	}
-	for _, conn := range []net.Conn{byPassword, byToken} {
-		if _, err := exchange(conn, kmsg.NewPtrMetadataRequest()); err != nil {
-			t.Errorf("a new password has ended a connection: %v", err)
-		}
+	d.wantClosed("the connection with the old password", byPassword)
+	byPassword = d.connect(scram.Auth{User: "ada", Pass: "second"}.AsSha256Mechanism())
+	if _, err := exchange(byToken, kmsg.NewPtrMetadataRequest()); err != nil {
+		t.Errorf("a new password has ended the connection of a token: %v", err)
 	}
 
 	d.deleteUser("ada")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -93,6 +94,7 @@ type aclRemoveCmd struct {
 	Allow []string `placeholder:"OPERATION,..." help:"Only ACLs that allow these operations."`
 	Deny  []string `placeholder:"OPERATION,..." help:"Only ACLs that deny these operations."`
 	All   bool     `help:"Remove all ACLs of the cluster."`
+	Force bool     `help:"Remove them even if a group, schedule or binding then stops, and loses messages."`
 }
 
 // Help is shown below the flags.
@@ -136,6 +138,9 @@ func (c *aclRemoveCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if len(bindings) == 0 {
 		return cli.Failf("`balsa acl list` shows what there is", "no ACL fits")
 	}
-	removed, err := cluster.RemoveACLs(ctx, bindings)
+	removed, err := cluster.RemoveACLs(ctx, bindings, c.Force)
+	if !c.Force && errors.Is(err, kerr.PolicyViolation) {
+		return cli.Failf("--force removes the ACLs all the same", "%w", err)
+	}
 	return errors.Join(printBindings(std, &c.Format, removed, "removed"), err)
 }

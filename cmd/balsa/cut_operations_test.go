@@ -250,7 +250,7 @@ func cutOperations() []cutOperation {
 			name: "console change settings", given: bare,
 			run: byConsole("/queues/jobs/change", "visibility=2m&deduplicate=id"),
 		},
-		{name: "console delete user", given: withUser, done: gone, run: byConsole("/users/delete?name=ann", "acls=on")},
+		{name: "console delete user", given: withUser, done: gone, run: byConsole("/users/delete?name=ann", "x=1")},
 
 		{
 			name: "SQS CreateQueue", given: withLetterQueue,

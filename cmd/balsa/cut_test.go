@@ -217,7 +217,7 @@ func (c *cutCheck) deny(denials []acl.Binding) cutTrial {
 	return func(n *cutNode) bool {
 		n.ok(n.admin.AddACLs(n.ctx, denials))
 		_, err := c.attempt(n, cutPoint{})
-		n.ok(n.admin.RemoveACLs(n.ctx, denials))
+		n.ok(n.admin.RemoveACLs(n.ctx, denials, true))
 		synctest.Wait()
 		s := n.state()
 		trial := fmt.Sprint("without ", denials[0].Operation, " on ", denials[0].Type, " ", denials[0].Name)

@@ -108,7 +108,7 @@ type userPasswordCmd struct {
 	Name string `arg:"" name:"user" help:"The user."`
 }
 
-// Run sets the password. Connections that the user has stay open.
+// Run sets the password. The brokers close the connections that have the old one.
 func (c *userPasswordCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return changeUsers(ctx, &c.Connection, std, &c.Format, &c.newPassword, []string{c.Name}, true)
 }
@@ -261,6 +261,12 @@ type userDeleteCmd struct {
 	Names []string `arg:"" name:"user" help:"Users to delete."`
 }
 
+// Help is shown below the flags.
+func (c *userDeleteCmd) Help() string {
+	return `A user loses its connections, keys and rights. One who owns a group, a schedule or a binding is not
+deleted: take these over with ` + "`balsa user adopt`" + `, or delete them.`
+}
+
 // Run deletes the users and reports each. The brokers close their connections.
 func (c *userDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	cluster, ctx, done, err := c.Operate(ctx)
@@ -284,11 +290,6 @@ func (c *userDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 			continue
 		}
 		fmt.Fprintf(std.Out, "deleted user %s\n", user)
-		tellOwned(ctx, std, cluster, user)
-		if bindings, _ := cluster.ACLsOf(ctx, user); len(bindings) > 0 {
-			fmt.Fprintf(std.Err, "a new user of that name would have the ACLs of %s, %d in all; `balsa acl remove %s` removes them\n",
-				user, len(bindings), safetext.Flag("--user", user))
-		}
 	}
 	return failed
 }

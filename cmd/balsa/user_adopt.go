@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
@@ -10,7 +9,6 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/client/operator"
 	"balsa/internal/rules/owned"
-	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 )
 
@@ -29,7 +27,7 @@ the broker does all of it with your rights.
 
 Examples:
   balsa user adopt shop --plan
-  balsa user adopt shop --as shop    # after the user was deleted and created again`
+  balsa user adopt shop --as billing`
 }
 
 // Run checks the rights for all things before it adopts the first.
@@ -87,19 +85,5 @@ func printThings(w io.Writer, things owned.Things) {
 		} else {
 			fmt.Fprintf(w, "  %s\n", t)
 		}
-	}
-}
-
-// tellOwned lists the things of a user who was just deleted.
-func tellOwned(ctx context.Context, std *cli.Streams, cluster *operator.Cluster, user string) {
-	adopt := "balsa user adopt " + safetext.Arguments(user)
-	switch things, err := cluster.Owned(ctx, owned.Query{User: user}); {
-	case errors.Is(err, queue.ErrNoOwners):
-	case err != nil:
-		cli.Warnf(std, "cannot list what %s owns; `%s --plan` tries again: %v", user, adopt, err)
-	case len(things) > 0:
-		fmt.Fprintf(std.Err, "%s owns these; dormant ones have no effect, even for a new user of that name:\n", user)
-		printThings(std.Err, things)
-		fmt.Fprintf(std.Err, "`%s`, run as their next owner, takes over all of them\n", adopt)
 	}
 }

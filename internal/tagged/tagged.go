@@ -155,6 +155,9 @@ const (
 	Owned = 10070 // DescribeClusterRequest, DescribeClusterResponse
 	// OnlyBindings narrows Owned to the bindings to the query's topic. It has no value.
 	OnlyBindings = 10071 // DescribeClusterRequest
+	// UnlessNeeded refuses to delete ACLs that an owner needs for a group, a schedule or a binding. It has
+	// no value.
+	UnlessNeeded = 10070 // DeleteACLsRequest
 	// Registry is a registering.Call, and in the response a registering.Answer. If there is no registry,
 	// the response lacks the tag.
 	Registry = 10110 // DescribeClusterRequest, DescribeClusterResponse

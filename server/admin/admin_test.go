@@ -100,14 +100,18 @@ func TestGate(t *testing.T) {
 		change func(*http.Request)
 		want   int
 	}{
-		"open, from elsewhere":                {Gate{Open: always(true)}, kmsg.ACLOperationDescribe, elsewhere, 200},
-		"open, profiles from here":            {Gate{Open: always(true)}, kmsg.ACLOperationAlter, nil, 200},
-		"open, profiles from elsewhere":       {Gate{Open: always(true)}, kmsg.ACLOperationAlter, elsewhere, 403},
-		"open, profiles under a foreign name": {Gate{Open: always(true)}, kmsg.ACLOperationAlter, func(r *http.Request) { r.Host = "evil.example:9292" }, 403},
-		"no user":                             {users, kmsg.ACLOperationDescribe, nil, 401},
-		"a wrong password":                    {users, kmsg.ACLOperationDescribe, as("admin", "wrong"), 401},
-		"a user without rights":               {users, kmsg.ACLOperationDescribe, as("alice", "right"), 403},
-		"a user with all rights":              {users, kmsg.ACLOperationAlter, as("admin", "right"), 200},
+		"open, from elsewhere":          {Gate{Open: always(true)}, kmsg.ACLOperationDescribe, elsewhere, 200},
+		"open, profiles from here":      {Gate{Open: always(true)}, kmsg.ACLOperationAlter, nil, 200},
+		"open, profiles from elsewhere": {Gate{Open: always(true)}, kmsg.ACLOperationAlter, elsewhere, 403},
+		"open, profiles under a foreign name": {
+			Gate{Open: always(true)},
+			kmsg.ACLOperationAlter,
+			func(r *http.Request) { r.Host = "evil.example:9292" }, 403,
+		},
+		"no user":                {users, kmsg.ACLOperationDescribe, nil, 401},
+		"a wrong password":       {users, kmsg.ACLOperationDescribe, as("admin", "wrong"), 401},
+		"a user without rights":  {users, kmsg.ACLOperationDescribe, as("alice", "right"), 403},
+		"a user with all rights": {users, kmsg.ACLOperationAlter, as("admin", "right"), 200},
 		"a password in clear text": {users, kmsg.ACLOperationAlter, func(r *http.Request) {
 			as("admin", "right")(r)
 			elsewhere(r)

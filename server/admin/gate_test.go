@@ -33,7 +33,8 @@ func TestStrangers(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "http://localhost"+test.path, nil)
 		r.RemoteAddr = test.from
 		w := httptest.NewRecorder()
-		pages(withDefaults(Config{Gate: Gate{Anonymous: always(test.anonymous), Authorizer: everybody}})).ServeHTTP(w, r)
+		gate := Gate{Anonymous: always(test.anonymous), Authorizer: everybody}
+		pages(withDefaults(Config{Gate: gate})).ServeHTTP(w, r)
 		if w.Code != test.want || (w.Header().Get("WWW-Authenticate") != "") != test.challenge {
 			t.Errorf("%+v: %d %v", test, w.Code, w.Header())
 		}

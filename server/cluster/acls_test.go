@@ -61,7 +61,8 @@ func TestCreateACLs(t *testing.T) {
 			c.ResourceName, c.PermissionType, c.Host = "no such topic!", kmsg.ACLPermissionTypeDeny, "10.0.0.0/8"
 		}},
 		{
-			"This ACL cannot be enforced: host db: want an IP address without a zone, a subnet such as 10.0.0.0/8, or *",
+			"This ACL cannot be enforced: host db: " +
+				"want an IP address without a zone, a subnet such as 10.0.0.0/8, or *",
 			func(c *creation) { c.Host = "db" },
 		},
 		{"", func(c *creation) { c.ResourceType, c.ResourceName = kmsg.ACLResourceTypeCluster, "kafka-cluster" }},

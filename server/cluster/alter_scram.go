@@ -91,7 +91,35 @@ func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequ
 			}
 		}
 	}
-	return Decision{Records: slices.Concat(records, img.tokensWithout(deleted), img.disown(deleted)), Response: resp}
+	records = slices.Concat(records, img.tokensWithout(deleted), img.disown(deleted), d.aclsWithout(img, deleted))
+	return Decision{Records: records, Response: resp}
+}
+
+// aclsWithout returns records that take the rights of deleted users away, so that a later user of the same
+// name does not inherit them. Denials stay, because a token or a certificate can still have that name. If
+// resources without ACLs are open to all, the rights become denials.
+func (d *Decider) aclsWithout(img *Image, deleted map[acl.Principal]bool) []Record {
+	if len(deleted) == 0 {
+		return nil
+	}
+	var rights, denials []acl.Binding
+	for b := range img.ACLs.All() {
+		user, _ := acl.ParsePrincipal(b.Principal)
+		if !b.Allow || !deleted[user] || user.Name == acl.Wildcard || user == acl.Anonymous {
+			continue
+		}
+		rights = append(rights, b)
+		if b.Allow = false; d.Config.AllowIfNoACL && !img.ACLs.Has(b) {
+			denials = append(denials, b)
+		}
+	}
+	switch {
+	case len(denials) > 0:
+		return []Record{ACLsDeleted{rights}, ACLsCreated{denials}}
+	case len(rights) > 0:
+		return []Record{ACLsDeleted{rights}}
+	}
+	return nil
 }
 
 // deletesUser says whether changes take away the last credential of a user.

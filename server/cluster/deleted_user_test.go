@@ -27,3 +27,19 @@ func TestDeletedUserAndTokensOfOthers(t *testing.T) {
 		t.Errorf("the renewers are %v", renewers)
 	}
 }
+
+// Without its last ACL, a resource would be open to all.
+func TestDeletedUserOpensNothing(t *testing.T) {
+	w := newTokens(t)
+	w.config.AllowIfNoACL = true
+	w.alterSCRAM(nil, upsertion("ada", 1, 4096), upsertion("*", 1, 4096))
+	own := acl.Binding{Type: 2, Pattern: 3, Name: "t", Principal: "User:ada", Host: "*", Operation: 3, Allow: true}
+	everybody := own
+	everybody.Name, everybody.Principal = "u", "User:*"
+	w.apply([]Record{ACLsCreated{[]acl.Binding{own, everybody}}})
+	w.alterSCRAM([]scramDeletion{{Name: "ada", Mechanism: 1}, {Name: "*", Mechanism: 1}})
+	own.Allow = false
+	if left := slices.Collect(w.image.ACLs.All()); !slices.Equal(left, []acl.Binding{own, everybody}) {
+		t.Errorf("the ACLs are %v", left)
+	}
+}

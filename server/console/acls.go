@@ -177,8 +177,10 @@ func (v *visit) removeACLs() error {
 	if own && bindings[0].Allow && bindings[0].Type == kmsg.ACLResourceTypeCluster {
 		d.Warning = "These ACLs apply to you. Without them, you may be unable to add them again."
 	}
-	return v.ask(d, func(url.Values) (string, error) {
-		_, err := v.ops.RemoveACLs(v.r.Context(), bindings)
+	const force = "Remove them even if a group, schedule or binding then stops, and loses messages."
+	d.Fields = []field{{Name: "force", Label: force, Kind: "checkbox"}}
+	return v.ask(d, func(form url.Values) (string, error) {
+		_, err := v.ops.RemoveACLs(v.r.Context(), bindings, form.Has("force"))
 		return d.Back, err
 	})
 }

@@ -78,7 +78,7 @@ func TestDeletedUserLeavesACLsForEverybody(t *testing.T) {
 	root, _, _ := startGuarded(t)
 	root.post("/new/user", formOf(t, "name=*&password=x&again=x"))
 	root.post("/new/acl", formOf(t, "user=*&rule=must+not+do+these+operations&operations=delete&topic=*"))
-	root.post("/users/delete?name=*", formOf(t, "acls=on"))
+	root.post("/users/delete?name=*", formOf(t, "x=1"))
 	if !strings.Contains(root.get("/acls"), "everybody") {
 		t.Error("the ACL for everybody is gone")
 	}

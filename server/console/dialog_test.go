@@ -86,9 +86,8 @@ func TestDialogsAreGuarded(t *testing.T) {
 		{"/users/password?name=ann", passwords, "AlterUserSCRAMCredentials", "/users", "SCRAM-SHA-256"},
 		{"/new/acl", "user=ann&rule=must+not+do+these+operations&operations=read,write&topic=t*", "CreateACLs", "/acls", "read, write"},
 		{"/acls/remove" + rule, "", "DeleteACLs", "/acls", "no ACLs yet"},
-		{"/new/acl", "user=ann&rule=may+work+on+the+queue+(topic)&topic=jobs", "CreateACLs", "/users/delete?name=ann", "its 5 ACLs"},
-		{"/new/acl", "user=ann&rule=must+not+do+these+operations&operations=read&topic=a,+b*", "CreateACLs", "/users/delete?name=ann", "its 7 ACLs"},
-		{"/users/delete?name=ann", "acls=on", "DeleteACLs", "/acls", "no ACLs yet"},
+		{"/new/acl", "user=ann&rule=may+work+on+the+queue+(topic)&topic=jobs", "CreateACLs", "/acls", "jobs"},
+		{"/users/delete?name=ann", "x=1", "AlterUserSCRAMCredentials", "/acls", "no ACLs yet"},
 	} {
 		form := formOf(t, step.form)
 		foreign := request(http.MethodPost, step.path, form)
@@ -167,7 +166,7 @@ func TestMistakesInDialogs(t *testing.T) {
 		{"/new/user", "name=x&again=y&password=" + secret, 400, "passwords differ"},
 		{"/users/password?name=nobody", passwords, 404, "There is no user nobody"},
 		{"/users/delete?name=root", "x=1", 409, "You are logged in as root"},
-		{"/users/delete?name=" + markup, "", 200, "its 3 ACLs"},
+		{"/users/delete?name=" + markup, "", 200, "loses its rights"},
 		{"/users", "", 200, markup},
 		{"/acls", "", 200, markup},
 		{"/new/acl", "user=x&rule=may+consume+the+topic+with+the+group&topic=t", 400, "needs a group"},

@@ -1,15 +1,11 @@
 package console
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/client/operator"
 	"balsa/internal/httpserver"
@@ -59,7 +55,7 @@ func (v *visit) changePassword() error {
 	}
 	d := &dialog{
 		Section: "users", Subject: link{name, aclsURL(name)}, Title: "New password", Button: "Set the password", Back: "/users",
-		Text:   "The user's sessions in the console end. Its Kafka clients need the new password when they connect again.",
+		Text:   "The user's connections and sessions end. Its clients need the new password to connect again.",
 		Fields: []field{{Name: "user", Kind: "username", Value: name}},
 	}
 	return v.askPassword(d, true, func(url.Values) string { return name })
@@ -91,11 +87,7 @@ func (v *visit) askPassword(d *dialog, exists bool, userOf func(url.Values) stri
 		if err := v.ops.ExpectUser(v.r.Context(), user, exists); err != nil {
 			return "", err
 		}
-		// A new password for the person's own user ends this visit after the first mechanism. The
-		// second must be set all the same, or the old password would stay valid.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(v.r.Context()), pageTime)
-		defer cancel()
-		return d.Back, v.ops.SetPassword(ctx, user, password, false)
+		return d.Back, v.ops.SetPassword(v.r.Context(), user, password, false)
 	})
 }
 
@@ -107,32 +99,15 @@ func (v *visit) deleteUser() error {
 	if err := v.ops.ExpectUser(ctx, name, true); err != nil {
 		return err
 	}
-	bindings, err := v.ops.ACLsOf(ctx, name)
-	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
-		return err
-	}
-	if name == acl.Wildcard {
-		bindings = nil // they are for everybody
-	}
 	d := &dialog{
 		Section: "users", Subject: link{name, aclsURL(name)}, Title: "Delete", Button: "Delete the user", Danger: true, Back: "/users",
-		Question: "Delete user " + name + "?", Text: "Its clients lose their connections, and cannot log in again.",
+		Question: "Delete user " + name + "?",
+		Text:     "It loses its rights and its connections, and cannot log in again.",
 	}
 	if things, _ := v.ops.Owned(ctx, owned.Query{User: name}); len(things) > 0 {
 		d.Text += " " + describeOwned(name, things)
 	}
-	if len(bindings) > 0 {
-		label := "Remove its " + plural(len(bindings), "ACL") + ", too. Otherwise a new user of that name has them."
-		d.Fields = []field{{Name: "acls", Label: label, Kind: "checkbox"}}
-	}
-	return v.ask(d, func(form url.Values) (string, error) {
-		if form.Has("acls") && len(bindings) > 0 { // first, because this page needs the user
-			if _, err := v.ops.RemoveACLs(ctx, bindings); err != nil {
-				return d.Back, err
-			}
-		}
-		return d.Back, v.ops.DeleteUser(ctx, name)
-	})
+	return v.ask(d, func(url.Values) (string, error) { return d.Back, v.ops.DeleteUser(ctx, name) })
 }
 
 // describeOwned names the first things of a user.
@@ -145,6 +120,6 @@ func describeOwned(user string, things owned.Things) string {
 	if len(things) > most {
 		names = append(names, fmt.Sprintf("and %d more", len(things)-most))
 	}
-	return "It owns " + strings.Join(names, ", ") + ". They may stop until their next owner runs: balsa user adopt " +
-		safetext.Arguments(user)
+	return "It owns " + strings.Join(names, ", ") + ". Unless it is a super user, delete them first, " +
+		"or let their next owner run: balsa user adopt " + safetext.Arguments(user)
 }

@@ -11,5 +11,8 @@ func (b *Broker) deleteACLs(ctx context.Context, r *Request, req *kmsg.DeleteACL
 	if !b.authorizes() {
 		return controlRefusal(req, errNoAuthorizer)
 	}
+	if err := b.checkRemoval(ctx, req); err != nil {
+		return controlRefusal(req, err)
+	}
 	return controlOrRefuse[*kmsg.DeleteACLsResponse](ctx, b, r, req, 0)
 }

@@ -13,14 +13,14 @@ import (
 
 // Logins tells when the login of a connection ends. Safe for concurrent use.
 type Logins interface {
-	// User returns a context that ends when a user is deleted. seen is the version of the metadata
-	// from before the check of the password.
-	User(name string, seen uint64) context.Context
+	// Password returns a context that ends when a user is deleted or gets another password. seen is the
+	// version of the metadata from before the check of the password.
+	Password(name string, seen uint64) context.Context
 	// Token returns a context that ends when a delegation token is deleted or expires.
 	Token(id string) context.Context
 }
 
-// ErrLoginEnded means that the user or the delegation token of a connection is gone.
+// ErrLoginEnded means that the password or the delegation token of a connection is gone.
 var ErrLoginEnded = errors.New("the login has ended")
 
 // login is the authentication under which a request was read. The zero value never ends.
@@ -50,9 +50,8 @@ func (l *login) maxWait(millis int32) time.Duration {
 	return min(wait, time.Until(l.expires))
 }
 
-// lifeOf returns the context that ends with the user or the token of the running authentication.
-// It is nil for the users of an identity provider. A new password does not end it, so that services
-// go on while their password is replaced.
+// lifeOf returns the context that ends with the password or the token of the running authentication.
+// It is nil for the users of an identity provider.
 func (a *authentication) lifeOf(who *sasl.Identity) context.Context {
 	switch logins := a.config.Logins; {
 	case logins == nil || a.running.mechanism == sasl.OAuthBearer:
@@ -60,7 +59,7 @@ func (a *authentication) lifeOf(who *sasl.Identity) context.Context {
 	case who.Token:
 		return logins.Token(who.TokenID)
 	default:
-		return logins.User(who.User, a.running.seen.version)
+		return logins.Password(who.User, a.running.seen.version)
 	}
 }
 

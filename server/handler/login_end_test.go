@@ -17,8 +17,8 @@ import (
 // oneLife is Logins in which all users and tokens end together.
 type oneLife struct{ lasts context.Context }
 
-func (l oneLife) User(string, uint64) context.Context { return l.lasts }
-func (l oneLife) Token(string) context.Context        { return l.lasts }
+func (l oneLife) Password(string, uint64) context.Context { return l.lasts }
+func (l oneLife) Token(string) context.Context            { return l.lasts }
 
 // reader is a connection of ada, who may read topic t in group g until one of these ends.
 type reader struct {

@@ -108,7 +108,7 @@ func TestRenamedQueue(t *testing.T) {
 		s.balsa("schedule", "delete", "leap", "--queue", "jobs")
 		s.follow(restore("scheduled", "User:alice gets it back"), "schedule adopt", asAlice...)
 
-		s.balsa(append([]string{"acl", "remove"}, rights...)...)
+		s.balsa(append([]string{"acl", "remove", "--force"}, rights...)...)
 		s.awaitBackup()
 		s.follow(restore("other", "group other is paused", "User:alice defined it"), "queue alter")
 		if out := s.balsa("queue", "receive", "other", "--wait", "1m", "--format", "%v"); out != "open" {

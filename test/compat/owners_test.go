@@ -18,7 +18,8 @@ func TestQueuesWithoutOwners(t *testing.T) {
 	t.Parallel()
 	u := &upgrade{fixture.New(t, fixture.Options{Name: "owners"}), build(t, "0.2"), current(t)}
 	u.Use("", harness.Options{
-		Nodes: 3, Binary: u.release.binary, Flags: []string{"--log-level", "warn", "--peer-tls", "off", "--authorize", "--super-users", "User:ANONYMOUS"},
+		Nodes: 3, Binary: u.release.binary,
+		Flags: []string{"--log-level", "warn", "--peer-tls", "off", "--authorize", "--super-users", "User:ANONYMOUS"},
 	})
 	u.old("queue", "create", "jobs", "--partitions", "1")
 	rejected := 0

@@ -99,7 +99,7 @@ func TestDeadLettersWaitForTheirOwner(t *testing.T) {
 	g.reject("a-jobs", "a-jobs")
 	g.shows("queue peek shared", "first")
 
-	g.admin("acl remove --user team --topic shared")
+	g.admin("acl remove --force --user team --topic shared")
 	for _, node := range g.Cluster.Nodes {
 		must(t, g.Cluster.Restart(g.Within(waitTimeout), node, 0))
 	}
@@ -150,7 +150,7 @@ func TestRedriveOfAReader(t *testing.T) {
 	g.admin("acl add --user team --allow create,describe-configs --topic pay")
 	g.team("queue create a-retry")
 	g.team("queue create pay --if-not-exists --group a-audit --dead-letters=a-audit.dead")
-	g.admin("acl remove --user team --allow create --topic pay")
+	g.admin("acl remove --force --user team --allow create --topic pay")
 	g.admin("queue send pay card")
 	g.reject("pay", "a-audit")
 	g.shows("queue dead-letters a-audit.dead", "card")
@@ -160,7 +160,7 @@ func TestRedriveOfAReader(t *testing.T) {
 	g.team("queue redrive a-audit.dead --to a-retry")
 	g.shows("queue peek a-retry", "card")
 
-	g.admin("acl remove --user team --topic pay")
+	g.admin("acl remove --force --user team --topic pay")
 	g.shows("doctor", "pay keeps no messages for group a-audit: User:team has no right to READ topic pay")
 	if out := g.admin("queue adopt pay --group a-audit"); out != "adopted group a-audit of pay, with its dead letters in a-audit.dead\n" {
 		t.Errorf("the adoption says\n%s", out)

@@ -23,41 +23,28 @@ func (p amqpPair) operatorOf(user string) (*operator.Cluster, *queue.Queues) {
 	return &operator.Cluster{Client: client, Broker: broker}, queue.New(client)
 }
 
-func (p amqpPair) recreate(user string) {
-	_, err := p.admin.AlterUserSCRAMs(p.ctx, []kadm.DeleteSCRAM{{User: user, Mechanism: kadm.ScramSha256}}, nil)
-	must(p.t, err)
-	_, err = p.admin.AlterUserSCRAMs(p.ctx, nil, []kadm.UpsertSCRAM{
-		{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: password},
-	})
-	must(p.t, err)
-}
-
-// stolenPassword follows the manual. Team A also has a binding to an exchange of team B.
-func (p amqpPair) stolenPassword() {
+// ownerLeaves follows the manual. Team A also has a binding to an exchange of team B.
+func (p amqpPair) ownerLeaves() {
 	p.connA.Do(bind(p.b+"events", p.a+"inbox"), declare(p.a+"work", routing.ArgDeadLetterExchange, p.a+"events"))
 	_, queues := p.operatorOf(p.a)
 	must(p.t, queues.CreateSchedule(p.ctx, queue.Schedule{Name: "yearly", Queue: p.a + "work", Cron: "@yearly"}))
-	p.recreate(p.a)
-
-	own := amqpclient.Message{Exchange: p.a + "events", Body: fromA}
-	if err := p.connect(p.a, "/").Publish(own); amqpclient.Code(err) != amqp.AccessRefused {
-		p.t.Errorf("a publish to the user's own dormant binding: %v", err)
+	admin := dial(p.t, p.node.admin)
+	broker := func(id int32) kmsg.Requestor { return admin.Broker(int(id)) }
+	cluster := &operator.Cluster{Client: admin, Broker: broker}
+	if err := cluster.DeleteUser(p.ctx, p.a); err == nil || !strings.Contains(err.Error(), "balsa user adopt") {
+		p.t.Fatalf("the deletion of an owner: %v", err)
 	}
-	must(p.t, p.connB.Publish(amqpclient.Message{Exchange: p.b + "events", Body: "missed"}))
+	must(p.t, p.connB.Publish(amqpclient.Message{Exchange: p.b + "events", Body: early}))
 
-	cluster, queues := p.operatorOf(p.a)
 	things, err := cluster.Owned(p.ctx, owned.Query{User: p.a})
 	must(p.t, err)
 	for _, t := range things {
-		must(p.t, cluster.Adopt(p.ctx, queues, t))
+		must(p.t, cluster.Adopt(p.ctx, queue.New(admin), t))
 	}
-	if left, err := cluster.Owned(p.ctx, owned.Query{Dormant: true}); err != nil || len(left) > 0 {
-		p.t.Errorf("still dormant: %v, %v", left, err)
-	}
-	again := p.connect(p.a, "/")
-	must(p.t, again.Publish(own))
+	must(p.t, cluster.DeleteUser(p.ctx, p.a))
 	must(p.t, p.connB.Publish(amqpclient.Message{Exchange: p.b + "events", Body: late}))
-	p.wantBodies(again, p.a+"inbox", fromA, late)
+	p.allow(kadm.NewACLs().Topics(p.a + "inbox").Groups(p.a + "inbox").Allow("User:" + p.b).Operations(kadm.OpAll))
+	p.wantBodies(p.connB, p.a+"inbox", early, late)
 }
 
 // readerAdoptsNothing lets team A read the queue of team B and change its group, but not write.

@@ -22,8 +22,7 @@ func TestAMQPOwners(t *testing.T) {
 	}{
 		{"a publisher needs only the exchange", nil, amqpPair.publisherNeedsOnlyTheExchange},
 		{"routes rest without their rights", rights{read, write}, amqpPair.routesRest},
-		{"a deleted user owns nothing", rights{read}, amqpPair.deletedOwner},
-		{"a stolen password", rights{read}, amqpPair.stolenPassword},
+		{"an owner leaves", rights{read}, amqpPair.ownerLeaves},
 		{"a reader adopts nothing that writes", rights{read}, amqpPair.readerAdoptsNothing},
 		{"dead letters wait for their right", rights{write}, amqpPair.deadLettersWait},
 		{"a consumer ends with its right", rights{read}, amqpPair.consumerEnds},
@@ -68,24 +67,6 @@ func (p amqpPair) routesRest() {
 	publish("again")
 	p.wantBodies(p.connA, p.a+"inbox", early, "again")
 	p.wantBodies(p.connB, p.b+"inbox", early, early, "again", "again")
-}
-
-func (p amqpPair) deletedOwner() {
-	p.connA.Do(bind(p.b+"events", p.a+"inbox"))
-	p.offer(p.connB, p.b+"events", "", early)
-	_, err := p.admin.AlterUserSCRAMs(p.ctx, []kadm.DeleteSCRAM{{User: p.a, Mechanism: kadm.ScramSha256}}, nil)
-	must(p.t, err)
-	p.offer(p.connB, p.b+"events", "", "deleted")
-	_, err = p.admin.AlterUserSCRAMs(p.ctx, nil, []kadm.UpsertSCRAM{
-		{User: p.a, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: password},
-	})
-	must(p.t, err)
-	p.offer(p.connB, p.b+"events", "", "namesake")
-	namesake := p.connect(p.a, "/")
-	namesake.Do(bind(p.b+"events", p.a+"inbox"))
-	p.offer(p.connB, p.b+"events", "", "bound again")
-	p.wantBodies(namesake, p.a+"inbox", early, "bound again")
-	p.wantBodies(p.connB, p.b+"inbox", early, "deleted", "namesake", "bound again")
 }
 
 func (p amqpPair) deadLettersWait() {

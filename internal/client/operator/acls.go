@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/rules/kafkaerr"
+	"balsa/internal/tagged"
 	"balsa/server/acl"
 )
 
@@ -82,8 +84,14 @@ func (c *Cluster) AddACLs(ctx context.Context, bindings []acl.Binding) (added []
 }
 
 // RemoveACLs removes these ACLs and no others. It returns the removed ones, also after an error.
-func (c *Cluster) RemoveACLs(ctx context.Context, bindings []acl.Binding) (removed []acl.Binding, err error) {
+// Without force, the error is POLICY_VIOLATION if an owner needs one of them.
+func (c *Cluster) RemoveACLs(
+	ctx context.Context, bindings []acl.Binding, force bool,
+) (removed []acl.Binding, err error) {
 	req := kmsg.NewPtrDeleteACLsRequest()
+	if !force {
+		req.UnknownTags.Set(tagged.UnlessNeeded, nil)
+	}
 	for _, b := range bindings {
 		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
 			ResourceType: b.Type, ResourcePatternType: b.Pattern, ResourceName: &b.Name,
@@ -93,6 +101,11 @@ func (c *Cluster) RemoveACLs(ctx context.Context, bindings []acl.Binding) (remov
 	resp, err := req.RequestWith(ctx, c.Client)
 	if err != nil {
 		return nil, err
+	}
+	for _, r := range resp.Results {
+		if r.ErrorCode == kerr.PolicyViolation.Code { // it is the same for all
+			return nil, kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
+		}
 	}
 	return sortOut("remove", bindings, resp.Results, func(r kmsg.DeleteACLsResponseResult) error {
 		return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)

@@ -134,13 +134,14 @@ const (
 )
 
 // SetPassword creates a user or gives it a new password. random says that no person has chosen the
-// password. It sets both mechanisms, so that every client can log in. That needs two requests,
-// because one may name a user only once.
+// password. It sets both mechanisms, so that every client can log in. The brokers close the connections
+// that have the old password.
 func (c *Cluster) SetPassword(ctx context.Context, user, password string, random bool) error {
 	iterations := iterationsOfChosen
 	if random {
 		iterations = iterationsOfRandom
 	}
+	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	for _, mechanism := range []struct {
 		number int8
 		hash   func() hash.Hash
@@ -151,19 +152,20 @@ func (c *Cluster) SetPassword(ctx context.Context, user, password string, random
 		if password == "" {
 			err = errors.New("it is empty")
 		}
-		if err == nil {
-			err = c.alterUser(ctx, &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{{
-				Name: user, Mechanism: mechanism.number, Iterations: int32(iterations), Salt: salt, SaltedPassword: salted,
-			}}})
-		}
 		if err != nil {
 			return fmt.Errorf("set the password of %s: %w", user, err)
 		}
+		req.Upsertions = append(req.Upsertions, kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+			Name: user, Mechanism: mechanism.number, Iterations: int32(iterations), Salt: salt, SaltedPassword: salted,
+		})
+	}
+	if err := c.alterMechanisms(ctx, req); err != nil {
+		return fmt.Errorf("set the password of %s: %w", user, err)
 	}
 	return nil
 }
 
-// DeleteUser deletes a user. The brokers close its connections, and its ACLs stay. Errors:
+// DeleteUser deletes a user. The brokers close its connections, and remove its rights. Errors:
 // *UserError.
 func (c *Cluster) DeleteUser(ctx context.Context, user string) error {
 	mechanisms, err := c.mechanisms(ctx, user)
@@ -173,10 +175,29 @@ func (c *Cluster) DeleteUser(ctx context.Context, user string) error {
 	if len(mechanisms) == 0 {
 		return &UserError{User: user}
 	}
-	for _, mechanism := range mechanisms {
-		deletions := []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: user, Mechanism: mechanism}}
-		if err := c.alterUser(ctx, &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: deletions}); err != nil {
-			return fmt.Errorf("delete user %s: %w", user, err)
+	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+	for _, m := range mechanisms {
+		req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: user, Mechanism: m})
+	}
+	if err := c.alterMechanisms(ctx, req); err != nil {
+		return fmt.Errorf("delete user %s: %w", user, err)
+	}
+	return nil
+}
+
+// alterMechanisms changes all mechanisms of a user at once. Apache Kafka wants a request for each.
+func (c *Cluster) alterMechanisms(ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest) error {
+	if err := c.alterUser(ctx, req); !errors.Is(err, kerr.DuplicateResource) {
+		return err
+	}
+	for one := range slices.Chunk(req.Upsertions, 1) {
+		if err := c.alterUser(ctx, &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: one}); err != nil {
+			return err
+		}
+	}
+	for one := range slices.Chunk(req.Deletions, 1) {
+		if err := c.alterUser(ctx, &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: one}); err != nil {
+			return err
 		}
 	}
 	return nil

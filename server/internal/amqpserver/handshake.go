@@ -228,7 +228,7 @@ func (c *conn) tune() error {
 	return nil
 }
 
-// watchLogin closes the connection when its user is deleted, or its certificate expires.
+// watchLogin closes the connection when its password ends, or its certificate expires.
 func (c *conn) watchLogin() (stop func()) {
 	lasts, cancel := cmp.Or(c.lasts, context.Background()), func() {}
 	if !c.expires.IsZero() {

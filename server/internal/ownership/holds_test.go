@@ -32,6 +32,8 @@ func TestHoldEndsWithTheRight(t *testing.T) {
 	f.want("with the right again", f.verdict("g", "pay"), "ok")
 	f.deleteUser("a")
 	f.want("after the user's deletion", f.verdict("g", "pay"), "dormant")
+	f.allow("a", "pay", read)
+	f.want("a new user of that name has the right", f.verdict("g", "pay"), "dormant")
 	f.use("a", Subscribe, "g", "pay")
 	f.want("a new user of that name subscribes", f.verdict("g", "pay"), "ok")
 }

@@ -31,6 +31,7 @@ type Rule struct {
 	image   *cluster.Image
 	by      acl.Authorizer // with the ACLs of image
 	configs *cluster.Resolver
+	deleted acl.Principal // a user that counts as deleted; see CheckDeletion
 
 	indexed sync.Once
 	backed  map[foundation]bool // an owner or a worker of theirs has a right; set by indexed
@@ -44,7 +45,7 @@ type foundation struct {
 
 // may says whether an owner may run an operation on a topic now.
 func (r *Rule) may(o owner.Owner, op kmsg.ACLOperation, topic string) bool {
-	if o.Super || o.Deleted {
+	if o.Super || o.Deleted || o.User == r.deleted && o.User != (acl.Principal{}) {
 		return o.Super
 	}
 	if op == create && r.by.Decide(o.User, o.Host, op, kmsg.ACLResourceTypeCluster, acl.ClusterName).Allowed {

@@ -20,7 +20,7 @@ var (
 
 // Logins tells the front ends of a node when a login ends. A front end checks a password, a token
 // or a key once, and then keeps a connection, a session or a waiting call. Logins gives it a
-// context that ends with the user, the password or the token.
+// context that ends with the password or the token.
 //
 // Logins sees every change of the metadata before any request does. So a login has ended before a
 // later user of the same name has a right. It holds one entry for each user, and one for each token
@@ -30,11 +30,9 @@ var (
 type Logins struct {
 	mu     sync.Mutex
 	image  *cluster.Image            // the latest one, which requests may not see yet; guarded by mu
-	users  map[string]*userLifetimes // all of image; guarded by mu
+	users  map[string]*lifetime      // of the passwords, all of image; guarded by mu
 	tokens map[string]*tokenLifetime // those that a front end has asked for; guarded by mu
 }
-
-type userLifetimes struct{ account, password lifetime }
 
 type tokenLifetime struct {
 	lifetime
@@ -70,33 +68,22 @@ func endedContext(cause error) context.Context {
 
 // NewLogins returns the Logins of an empty cluster. Pass it to cluster.Machine.Observe.
 func NewLogins() *Logins {
-	return &Logins{image: cluster.NewImage(), users: map[string]*userLifetimes{}, tokens: map[string]*tokenLifetime{}}
+	return &Logins{image: cluster.NewImage(), users: map[string]*lifetime{}, tokens: map[string]*tokenLifetime{}}
 }
 
-// User returns a context that ends when a user is deleted. seen is the version of the metadata from
-// before the check of the password. If the user was created after it, the context has ended: the
-// password may be that of an earlier user.
-func (l *Logins) User(name string, seen uint64) context.Context {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	u := l.users[name]
-	if u == nil || u.account.began > seen {
-		return endedContext(errUserDeleted)
-	}
-	return u.account.context()
-}
-
-// Password is User, but the context also ends when the user gets another password.
+// Password returns a context that ends when a user is deleted or gets another password. seen is the
+// version of the metadata from before the check of the password. If the password was set after it, the
+// context has ended.
 func (l *Logins) Password(name string, seen uint64) context.Context {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch u := l.users[name]; {
-	case u == nil:
+	switch password := l.users[name]; {
+	case password == nil:
 		return endedContext(errUserDeleted)
-	case u.password.began > seen:
+	case password.began > seen:
 		return endedContext(errNewPassword)
 	default:
-		return u.password.context()
+		return password.context()
 	}
 }
 
@@ -171,23 +158,20 @@ func sameCredential(a, b cluster.SCRAMCredential) bool {
 
 // changeUser notes that a user's credentials have changed in l.image. The caller holds l.mu.
 func (l *Logins) changeUser(name string) {
-	fresh := lifetime{began: l.image.Version}
-	switch u := l.users[name]; {
-	case len(l.image.SCRAM[name]) == 0:
+	if len(l.image.SCRAM[name]) == 0 {
 		l.deleteUser(name)
-	case u == nil:
-		l.users[name] = &userLifetimes{account: fresh, password: fresh}
-	default:
-		u.password.end(errNewPassword)
-		u.password = fresh
+		return
 	}
+	if password := l.users[name]; password != nil {
+		password.end(errNewPassword)
+	}
+	l.users[name] = &lifetime{began: l.image.Version}
 }
 
 // deleteUser ends the logins of a user, if there is one. The caller holds l.mu.
 func (l *Logins) deleteUser(name string) {
-	if u := l.users[name]; u != nil {
-		u.account.end(errUserDeleted)
-		u.password.end(errUserDeleted)
+	if password := l.users[name]; password != nil {
+		password.end(errUserDeleted)
 		delete(l.users, name)
 	}
 }

@@ -56,28 +56,24 @@ func wantEnd(ctx context.Context, t *testing.T, what string, want error) {
 
 func TestUsersAndPasswords(t *testing.T) {
 	for name, test := range map[string]struct {
-		changes       []cluster.Record
-		user, session error
+		changes []cluster.Record
+		session error
 	}{
-		"another user changes": {[]cluster.Record{password("bob", "b"), password("bob", "")}, nil, nil},
-		"a new password":       {[]cluster.Record{password("ada", "b")}, nil, errNewPassword},
-		"deleted":              {[]cluster.Record{password("ada", "")}, errUserDeleted, errUserDeleted},
+		"another user changes": {[]cluster.Record{password("bob", "b"), password("bob", "")}, nil},
+		"a new password":       {[]cluster.Record{password("ada", "b")}, errNewPassword},
+		"deleted":              {[]cluster.Record{password("ada", "")}, errUserDeleted},
 		"deleted and there again": {
-			[]cluster.Record{password("ada", ""), password("ada", "a")}, errUserDeleted, errUserDeleted,
+			[]cluster.Record{password("ada", ""), password("ada", "a")}, errUserDeleted,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode()
 			n.apply(password("ada", "a"))
 			seen := n.version()
-			user, session := n.User("ada", seen), n.Password("ada", seen)
+			session := n.Password("ada", seen)
 			n.apply(test.changes...)
-			wantEnd(user, t, "the user", test.user)
 			wantEnd(session, t, "the password", test.session)
 			// The check of a password began before the changes, and ends after them.
-			if got := n.User("ada", seen).Err(); (got == nil) != (test.user == nil) {
-				t.Errorf("a slow login of the user: %v", got)
-			}
 			if got := n.Password("ada", seen).Err(); (got == nil) != (test.session == nil) {
 				t.Errorf("a slow login with the password: %v", got)
 			}
@@ -92,7 +88,7 @@ func TestSnapshot(t *testing.T) {
 	}
 	logins := map[string]context.Context{}
 	for _, user := range []string{"same", "changed", "gone"} {
-		logins[user] = behind.User(user, behind.version())
+		logins[user] = behind.Password(user, behind.version())
 	}
 	ahead.apply(password("changed", ""), password("changed", "b"), password("gone", ""), password("new", "a"))
 	if err := behind.machine.Restore(ahead.machine.Snapshot()); err != nil {

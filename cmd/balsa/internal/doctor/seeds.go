@@ -23,7 +23,7 @@ func (e *examination) judge() []finding {
 	}
 	return slices.Concat(all, e.judgeUnguarded(), e.judgeAdvertised(), e.judgeNodes(), e.judgeReleases(), e.judgeHealth(),
 		e.judgeDisks(), e.judgeArchive(), e.judgePartitions(), e.judgeGroups(), e.judgeQueues(), e.judgeRouting(),
-		e.judgeOwners())
+		e.judgeOwners(), e.judgeACLs())
 }
 
 // judgeSeeds looks at the addresses that the user has given. An address that fails is no more than a

@@ -21,6 +21,7 @@ import (
 	"balsa/internal/rules/nodestate"
 	"balsa/protocol"
 	"balsa/protocol/queue"
+	"balsa/server/acl"
 )
 
 // examination is what a client sees of a cluster.
@@ -37,6 +38,7 @@ type examination struct {
 	idle     []idleGroup
 	moreIdle bool // there may be more of them
 	queues   []queue.Info
+	acls     []acl.Binding
 	names    operator.QueueNames // for findings; their remedies name topics, which need no --vhost
 }
 
@@ -156,6 +158,7 @@ func (e *examination) enter(ctx context.Context, v *visitor, client *kgo.Client)
 		reports = append(reports, c.health)
 	}
 	e.cluster.CountHidden(reports)
+	e.acls, _ = cluster.ACLs(ctx) // the cluster may have none, or hide them
 	e.idle, err = findIdleGroups(ctx, cluster, queue.New(client))
 	e.moreIdle = err != nil
 	if err == nil { // a node that does not tell its groups would make List wait

@@ -1,0 +1,83 @@
+package ownership
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"balsa/internal/rules/owned"
+	"balsa/internal/rules/routing"
+	"balsa/internal/safetext"
+	"balsa/server/acl"
+	"balsa/server/cluster"
+)
+
+// CheckDeletion returns an error while a user owns something, or is the last worker with a right to it.
+// Its groups and bindings would become dormant, and lose messages. A super user's things work without it.
+func (g *Registry) CheckDeletion(image *cluster.Image, user acl.Principal) error {
+	r := g.RuleAt(image)
+	super := slices.Contains(r.by.SuperUsers, user)
+	owns := func(t *owned.Thing) bool { return t.Owner == user.Name && !t.Deleted && !super }
+	things := g.dependents(r, &Rule{image: r.image, by: r.by, configs: r.configs, deleted: user}, owns)
+	if len(things) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the broker needs the rights of %s for %s: %s, or delete them; "+
+		"a deleted group can count for another minute",
+		user.Name, listThings(things), adoption(things))
+}
+
+// CheckRemoval returns an error if something that works now would be dormant without some ACLs.
+func (g *Registry) CheckRemoval(image *cluster.Image, bindings []acl.Binding) error {
+	r := g.RuleAt(image)
+	after := &Rule{image: r.image, by: r.by, configs: r.configs}
+	after.by.Bindings = r.by.Bindings.Without(bindings...)
+	things := g.dependents(r, after, func(*owned.Thing) bool { return false })
+	if len(things) == 0 {
+		return nil
+	}
+	return fmt.Errorf("these ACLs are needed for %s, which could lose messages without them: add the new ACLs first, "+
+		"or %s, or delete them", listThings(things), adoption(things))
+}
+
+// dependents returns the things that work by r and not by after, and those that also chooses. It leaves out
+// the things of exclusive queues, which end with their connection. Both rules have the same image.
+func (g *Registry) dependents(r, after *Rule, also func(*owned.Thing) bool) (found owned.Things) {
+	later := slices.Collect(after.things)
+	for i, t := range slices.Collect(r.things) {
+		if q := r.image.Routing.Queue(t.Topic); q != nil && q.Exclusive != (routing.Holder{}) {
+			continue
+		}
+		if (t.Dormant == "" && later[i].Dormant != "" || also(&t)) && !g.isGone(&t) {
+			found = append(found, t)
+		}
+	}
+	return found
+}
+
+// isGone says whether a hold has ended, although no sweep has removed its owner yet. Only the coordinator
+// of its group can tell.
+func (g *Registry) isGone(t *owned.Thing) bool {
+	if t.Kind != owned.Hold {
+		return false
+	}
+	exists, err := g.config.Groups.Holds(t.Group, t.Topic)
+	return !exists && err == nil
+}
+
+func listThings(things owned.Things) string {
+	const most = 5
+	var names []string
+	for _, t := range things[:min(len(things), most)] {
+		names = append(names, t.String())
+	}
+	if len(things) > most {
+		names = append(names, fmt.Sprintf("and %d more", len(things)-most))
+	}
+	return strings.Join(names, ", ")
+}
+
+// adoption names the command that takes over the first of some things, and all others of its owner.
+func adoption(things owned.Things) string {
+	return "take them over with `balsa user adopt " + safetext.Arguments(things[0].Owner) + "`"
+}

@@ -1,0 +1,56 @@
+package server
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/amqp"
+	"balsa/internal/client/operator"
+	"balsa/internal/rules/owned"
+	"balsa/protocol/queue"
+	"balsa/server/access"
+	"balsa/server/acl"
+	"balsa/test/harness/amqpclient"
+)
+
+func TestOwnerStaysUntilItsThingsAreAdopted(t *testing.T) {
+	d, o := secureAMQP(t, "SASL_SSL")
+	d.setPassword("ann", "secret")
+	o.User, o.Password = "ann", "secret"
+	amqpclient.Connect(t, o).Do(
+		&amqp.ExchangeDeclare{Exchange: "ann-sales", Type: "fanout", Durable: true},
+		&amqp.QueueDeclare{Queue: "ann-jobs", Durable: true}, amqpclient.Bind("ann-sales", "ann-jobs", ""),
+	)
+	ctx, client := t.Context(), d.server.Client(access.Caller{Principal: acl.User("root"), Host: "/127.0.0.1"})
+	root := &operator.Cluster{Client: client, Broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) }}
+	rights, err := root.ACLsOf(ctx, "ann")
+	d.check(err)
+	denial := rights[0]
+	denial.Name, denial.Allow = "secret", false
+	_, err = root.AddACLs(ctx, []acl.Binding{denial})
+	d.check(err)
+
+	_, removal := root.RemoveACLs(ctx, rights, false)
+	for _, err := range []error{root.DeleteUser(ctx, "ann"), removal} {
+		if !errors.Is(err, kerr.PolicyViolation) || !strings.Contains(err.Error(), "`balsa user adopt ann`") {
+			t.Fatalf("want a refusal, got %v", err)
+		}
+	}
+	if n := len(d.server.Image().SCRAM["ann"]); n != 2 {
+		t.Errorf("the refused deletion has left %d mechanisms", n)
+	}
+
+	things, err := root.Owned(ctx, owned.Query{User: "ann"})
+	d.check(err)
+	for _, thing := range things {
+		d.check(root.Adopt(ctx, queue.New(client), thing))
+	}
+	d.check(root.DeleteUser(ctx, "ann"))
+	if left, err := root.ACLsOf(ctx, "ann"); err != nil || len(left) != 1 || left[0] != denial {
+		t.Errorf("a later user of the name has the ACLs %v, %v", left, err)
+	}
+}
