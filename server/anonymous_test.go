@@ -37,6 +37,11 @@ func (l outsideListener) Accept() (net.Conn, error) {
 
 func (c outsideConn) LocalAddr() net.Addr { return atOutside(c.Conn.LocalAddr()) }
 
+// atLocalhost returns the context of an HTTP request that has arrived at a loopback address.
+func atLocalhost(ctx context.Context) context.Context {
+	return context.WithValue(ctx, http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv6loopback})
+}
+
 func TestPortsAreAnonymousOnlyWhereKafkaIs(t *testing.T) {
 	onLoopback := func(address string) string { return strings.Replace(address, outside, "127.0.0.1", 1) }
 	p := platform.OS()

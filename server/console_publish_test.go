@@ -23,7 +23,7 @@ func postForm(t *testing.T, web http.Handler, path string, form url.Values, stat
 	r := httptest.NewRequest(http.MethodPost, "http://localhost"+path, strings.NewReader(form.Encode()))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	w := httptest.NewRecorder()
-	web.ServeHTTP(w, r)
+	web.ServeHTTP(w, r.WithContext(atLocalhost(r.Context())))
 	for _, text := range texts {
 		if w.Code != status || !strings.Contains(html.UnescapeString(w.Body.String()), text) {
 			t.Errorf("POST %s: %d, want %d and %q in %.3000s", path, w.Code, status, text, w.Body)

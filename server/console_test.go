@@ -90,7 +90,8 @@ func TestConsoleAnswersToExtraNames(t *testing.T) {
 		"a.balsa.example": http.StatusMisdirectedRequest, "a.b.apps.example": http.StatusMisdirectedRequest,
 	} {
 		page := httptest.NewRecorder()
-		if web.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "http://"+host+"/topics", nil)); page.Code != want {
+		r := httptest.NewRequestWithContext(atLocalhost(t.Context()), http.MethodGet, "http://"+host+"/topics", nil)
+		if web.ServeHTTP(page, r); page.Code != want {
 			t.Errorf("%s: %d, want %d", host, page.Code, want)
 		}
 	}

@@ -68,7 +68,7 @@ func (n queueNode) create(spec queue.Spec, values ...string) {
 }
 
 func (n queueNode) call(action, body string) *httptest.ResponseRecorder {
-	req := httptest.NewRequestWithContext(n.Context(), http.MethodPost, "/", strings.NewReader(body))
+	req := httptest.NewRequestWithContext(atLocalhost(n.Context()), http.MethodPost, "/", strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	req.Header.Set("X-Amz-Target", "AmazonSQS."+action)
 	w := httptest.NewRecorder()
