@@ -98,3 +98,15 @@ func TestPortsAreAnonymousOnlyWhereKafkaIs(t *testing.T) {
 		}
 	}
 }
+
+func TestPeerPortIsNotOpenByOmission(t *testing.T) {
+	c := config.Default()
+	c.DataDir, c.Listen, c.PeerListen, c.Authorize = t.TempDir(), "127.0.0.1:0", "127.0.0.1:1", true
+	s, err := New(c, slog.New(slog.DiscardHandler))
+	if err == nil {
+		s.Close()
+	}
+	if err == nil || !strings.Contains(err.Error(), "peer-tls: must be set") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -121,6 +121,9 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 		return nil, err
 	}
 	protections, err := protection.Open(p.FS, &c)
+	if err == nil {
+		err = c.CheckPeerPort()
+	}
 	if err != nil {
 		return nil, err
 	}

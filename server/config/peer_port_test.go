@@ -24,7 +24,7 @@ func TestPeerPortOfGuardedNodeNeedsPeerTLS(t *testing.T) {
 		for _, change := range changes {
 			change(&c)
 		}
-		return c.Validate()
+		return c.CheckPeerPort()
 	}
 	off, secure := func(c *Config) { c.PeerTLS = PeerTLSOff }, func(c *Config) { c.Secure = true }
 	for guardName, guard := range guards {

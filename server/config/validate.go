@@ -55,7 +55,6 @@ func (c *Config) Validate() error {
 	c.Groups.validate(&v)
 	c.Transactions.validate(&v)
 	c.Security.validate(&v)
-	c.validatePeerPort(&v)
 	c.Archive.validate(&v)
 	return errors.Join(v.errs...)
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"net"
 	"net/url"
@@ -138,13 +139,15 @@ func (s *Security) validatePeerTLS(v *validation) {
 	}
 }
 
-// validatePeerPort refuses a peer port that is open by mere omission on a node that guards its other
-// ports. Whoever reaches that port can join the cluster, and gets its records.
-func (c *Config) validatePeerPort(v *validation) {
-	v.check(c.PeerTLS != "" || c.Secure || !c.HasPeers() || !c.HasLogins(),
-		"peer-tls: must be set on a node with logins or ACLs, because anybody who reaches the peer port %s could join "+
-			"and read all records: set secure, or peer-tls=required with certificates, or peer-tls=off if only "+
-			"the nodes can reach that port", c.PeerAddress())
+// CheckPeerPort refuses a peer port that is open by mere omission on a node that guards its other ports.
+// It is no part of Validate, because it needs the settings that the data directory remembers.
+func (c *Config) CheckPeerPort() error {
+	if c.PeerTLS != "" || c.Secure || !c.HasPeers() || !c.HasLogins() {
+		return nil
+	}
+	return fmt.Errorf("peer-tls: must be set on a node with logins or ACLs, because anybody who reaches the peer port "+
+		"%s could join and read all records: set secure, or peer-tls=required with certificates, or peer-tls=off "+
+		"if only the nodes can reach that port", c.PeerAddress())
 }
 
 func (v *validation) word(name, value string, known []string) {
