@@ -32,6 +32,7 @@ func TestDeletedUserAndTokensOfOthers(t *testing.T) {
 func TestDeletedUserOpensNothing(t *testing.T) {
 	w := newTokens(t)
 	w.config.AllowIfNoACL = true
+	w.decider.resolver = NewResolver(w.decider.Config)
 	w.alterSCRAM(nil, upsertion("ada", 1, 4096), upsertion("*", 1, 4096))
 	own := acl.Binding{Type: 2, Pattern: 3, Name: "t", Principal: "User:ada", Host: "*", Operation: 3, Allow: true}
 	everybody := own
