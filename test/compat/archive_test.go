@@ -36,7 +36,8 @@ func newArchived(t *testing.T, r release) *archived {
 }
 
 // TestArchive restores the archive of a release with this version. Then it upgrades the cluster
-// under load, and restores once more. With the last release, one node also goes back and forward again.
+// under load, and restores once more. With the last release and a plain archive, the upgrade is held,
+// and one node also goes back and forward again.
 func TestArchive(t *testing.T) { forEachReleaseSince(t, withArchive, upgradeArchive) }
 
 func upgradeArchive(t *testing.T, old release) {
@@ -51,19 +52,23 @@ func upgradeArchive(t *testing.T, old release) {
 			load := a.startLoad()
 			a.checkReleasedBackup(load)
 
+			held := old.last(t) && mode == "plain"
 			if old.last(t) {
 				for _, node := range a.Cluster.Nodes {
+					setHold(node, held)
 					a.change(node, a.binary, load)
 				}
 			} else {
 				replaceAll(a.Fixture, a.binary)
 				a.write("events")
 			}
+			a.awaitLevels(held)
 			a.AwaitConfirmed()
 			a.new(a.from("restore", "--running", "--topics", "deleted")...)
 			a.reads("deleted", a.lines["deleted"])
 
-			if old.last(t) {
+			if held {
+				setHold(a.Cluster.Node(3), false)
 				a.change(a.Cluster.Node(3), a.release.binary, load)
 				a.awaitVerified("point")
 				a.AwaitConfirmed() // old and new nodes accept each other's leases
@@ -76,7 +81,7 @@ func upgradeArchive(t *testing.T, old release) {
 			}
 			a.reads("events", a.lines["events"])
 			run(t, "", a.binary, a.from("backup", "verify")...)
-			if old.last(t) {
+			if held {
 				run(t, "", a.release.binary, a.from("backup", "verify")...)
 			}
 			a.restored("after the upgrade", nil, func(r *archived) {

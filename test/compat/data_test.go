@@ -76,6 +76,7 @@ func upgradeData(t *testing.T, r release, replaceNodes func(u *upgrade, check fu
 		})
 		u.addUser()
 	})
+	u.awaitLevels(false)
 	for _, d := range data {
 		d.goOn(u)
 	}

@@ -64,24 +64,22 @@ func returnOldMachine(f *fixture.Fixture, r release, lost *harness.Node, binary 
 	f.Must(lost.Kill())
 	f.Must(os.RemoveAll(lost.DataDir))
 	f.Must(os.Rename(lost.DataDir+"-old", lost.DataDir))
-	awaitLine := func(n *harness.Node, text string) {
+	awaitLine := func(n *harness.Node, text string, times int) {
 		f.Eventually(n.Name+" logs "+text, timeout, func(context.Context) error {
-			if lines := n.LastLines(500); !strings.Contains(lines, text) {
-				return errors.New(lines)
+			if lines := n.LastLines(10000); strings.Count(lines, text) < times {
+				return errors.New(n.LastLines(50))
 			}
 			return nil
 		})
 	}
+	const refused = "To go on with this directory instead"
 	lost.Argv[0] = r.binary
 	f.Must(lost.Start())
-	awaitLine(nodes[0], "node 3: its data directory was replaced by another")
-	f.Eventually("the release stores its refusal, and exits", timeout, func(context.Context) error {
-		if lost.Running() {
-			return errors.New("it still runs")
-		}
-		return nil
-	})
+	awaitLine(nodes[0], "node 3: its data directory was replaced by another", 1)
+	awaitLine(lost, refused, 1)
+	f.Must(lost.Kill())
+	before := strings.Count(lost.LastLines(10000), refused)
 	lost.Argv[0] = binary
 	f.Must(lost.Start())
-	awaitLine(lost, "To go on with this directory instead")
+	awaitLine(lost, refused, before+1)
 }

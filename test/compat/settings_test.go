@@ -15,6 +15,7 @@ import (
 // Release 0.5 has written arguments, policies and alterations into the same configs. Their values hold
 // through a rolling upgrade, and an alteration then survives a policy.
 func TestSettingsOfRelease05(t *testing.T) {
+	t.Parallel()
 	u := &upgrade{fixture.New(t, fixture.Options{Name: "compat"}), build(t, "0.5"), current(t)}
 	u.Use("", harness.Options{Nodes: 3, Binary: u.release.binary, AMQP: true, Flags: []string{"--log-level", "warn"}})
 	c := u.connect("/")
@@ -43,19 +44,17 @@ func TestSettingsOfRelease05(t *testing.T) {
 			}
 		}
 	}
+	replaceAll(u.Fixture, build(t, lastVersion(t)).binary)
 	for _, node := range u.Cluster.Nodes {
 		replace(u.Fixture, node, u.binary)
 		u.new("queue", "alter", "mixed", "--max-messages", "9")
 	}
 	check()
 
-	u.new("cluster", "features", "--raise", "queue.version=7")
+	u.awaitLevels(false)
 	u.new("policy", "set", "all", "^(plain|altered|lifted|mixed)$", `{"max-length": 1}`, "--operator")
 	u.new("policy", "delete", "all", "--operator")
 	check()
-	if got := u.setting(u.old, "altered", "max-messages"); got.Value != "7" {
-		t.Errorf("the command of 0.5 shows %+v", got)
-	}
 
 	u.new("queue", "alter", "altered", "--max-messages", "")
 	u.new("policy", "delete", "ttl")

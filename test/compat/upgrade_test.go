@@ -5,27 +5,69 @@ package compat
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/client/operator"
+	"balsa/server/cluster"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 	"balsa/test/internal/numbered"
 )
 
-// TestRollingUpgrade upgrades a cluster of the last release node by node, as
-// docs/upgrade.md describes it, except that one node is killed. Meanwhile clients write, also in
-// transactions, a consumer group reads, and workers empty a queue. No acknowledged record is lost.
+// TestRollingUpgrade upgrades a cluster of the last release node by node, as docs/upgrade.md describes
+// it, except that one node is killed. The upgrade is held, so a node can go back, until the operator
+// ends the hold.
 func TestRollingUpgrade(t *testing.T) {
-	withLastRelease(t, func(t *testing.T, r release) { upgradeUnderLoad(t, r, current(t)) })
+	withLastRelease(t, func(t *testing.T, r release) {
+		u := &upgrade{fixture.New(t, fixture.Options{Name: "upgrade"}), r, current(t)}
+		u.Use("", harness.Options{Nodes: 3, Binary: r.binary, Flags: []string{"--log-level", "info"}})
+		underLoad(u, func(restart func(node *harness.Node, binary string, held bool)) {
+			for _, node := range u.Cluster.Nodes {
+				restart(node, u.binary, node.ID != 2) // one node's setting is enough
+			}
+			u.awaitLevels(true)
+			restart(u.Cluster.Node(3), r.binary, false)
+			restart(u.Cluster.Node(3), u.binary, false)
+			u.awaitLevels(true)
+			restart(u.Cluster.Node(1), u.binary, false)
+			u.awaitLevels(false)
+		})
+	})
 }
 
-func upgradeUnderLoad(t *testing.T, old release, binary string) {
+// A cluster has begun as 0.5, and nobody has ever raised a level. Its upgrade needs no operator either.
+func TestRollingUpgradeOfAnOldCluster(t *testing.T) {
+	t.Parallel()
+	first, last := build(t, "0.5"), build(t, lastVersion(t))
+	u := &upgrade{fixture.New(t, fixture.Options{Name: "old-cluster"}), last, current(t)}
+	u.Use("", harness.Options{Nodes: 3, Binary: first.binary, Flags: []string{"--log-level", "info"}})
+	u.CreateTopic("first", 1, 3)
+	u.Must(u.Client.ProduceSync(u.Within(timeout), &kgo.Record{Topic: "first", Value: []byte("kept")}).FirstErr())
+	replaceAll(u.Fixture, last.binary)
+	underLoad(u, func(restart func(node *harness.Node, binary string, held bool)) {
+		isOld := func(f operator.Feature) bool { return f.Name == cluster.FeatureQueue && f.Level == 6 }
+		if levels := u.levels(u.old); !slices.ContainsFunc(levels, isOld) {
+			t.Fatalf("the cluster has the levels %+v: the test proves nothing", levels)
+		}
+		for _, node := range u.Cluster.Nodes {
+			restart(node, u.binary, false)
+		}
+		u.awaitLevels(false)
+	})
+	if got := u.new("consume", "first", "--exit"); got != "kept\n" {
+		t.Errorf("the topic of 0.5 has %q", got)
+	}
+}
+
+// underLoad lets operate restart nodes. Meanwhile clients write, also in transactions, a consumer group
+// reads, and workers empty a queue. No acknowledged record may be lost.
+func underLoad(u *upgrade, operate func(restart func(node *harness.Node, binary string, held bool))) {
 	const topic, partitions = "upgrade", 12
-	f := fixture.New(t, fixture.Options{Name: "upgrade"})
-	f.Use("", harness.Options{Nodes: 3, Binary: old.binary, Flags: []string{"--log-level", "info"}})
+	f := u.Fixture
 	f.CreateTopic(topic, partitions, 3)
 	group := startGroup(f, topic)
 	load, err := numbered.StartLoad(f.Context(), numbered.LoadConfig{
@@ -33,7 +75,6 @@ func upgradeUnderLoad(t *testing.T, old release, binary string) {
 	})
 	f.Must(err)
 	f.Cleanup(load.Close)
-	u := &upgrade{f, old, binary}
 	transfers, jobs := startTransfers(f), startJobs(u)
 	workGoesOn := func() {
 		for _, l := range append(jobs.workers, jobs.sender, transfers.loop) {
@@ -42,13 +83,15 @@ func upgradeUnderLoad(t *testing.T, old release, binary string) {
 	}
 
 	workGoesOn()
-	for _, node := range f.Cluster.Nodes {
+	operate(func(node *harness.Node, binary string, held bool) {
+		setHold(node, held)
 		replace(f, node, binary)
-		run(t, "", binary, "cluster", "status", "--wait", timeout.String(), "--nodes", "3", "--brokers", node.Address)
+		run(u.T, "", binary, "cluster", "status", "--wait", timeout.String(), "--nodes", "3", "--brokers", node.Address)
 		_, err := load.Wait(f.Within(timeout), load.Fault()) // every partition takes writes
 		f.Must(err)
 		workGoesOn()
-	}
+	})
+	workGoesOn() // at the new levels
 	transfers.check(u)
 	jobs.check(u)
 	f.Must(load.Stop(f.Within(timeout)))
