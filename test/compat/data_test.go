@@ -36,6 +36,7 @@ func TestData(t *testing.T) {
 	withLastRelease(t, func(t *testing.T, r release) {
 		upgradeData(t, r, func(u *upgrade, check func()) {
 			for _, node := range u.Cluster.Nodes {
+				node.Argv = append(node.Argv, "--no-secure") // docs/upgrade.md: the cluster has a user, and stays open
 				replace(u.Fixture, node, u.binary)
 				check()
 			}

@@ -32,11 +32,11 @@ func TestSettings(t *testing.T) {
 	})
 }
 
-// settings reads lines of `name: value`.
+// settings reads lines of `name: value`. A default that the cluster may replace stands in a comment.
 func settings(text string) map[string]string {
 	found := map[string]string{}
 	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+		if name, value, ok := strings.Cut(strings.Trim(line, "# \n"), ":"); ok {
 			found[name] = strings.Trim(strings.TrimSpace(value), `"`)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,7 +74,7 @@ func returnOldMachine(f *fixture.Fixture, r release, lost *harness.Node, binary 
 		})
 	}
 	const refused = "To go on with this directory instead"
-	lost.Argv[0] = r.binary
+	lost.Argv = slices.Concat([]string{r.binary}, lost.Argv[1:len(lost.Argv)-2]) // it had no --join
 	f.Must(lost.Start())
 	awaitLine(nodes[0], "node 3: its data directory was replaced by another", 1)
 	awaitLine(lost, refused, 1)
