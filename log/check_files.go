@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"balsa/internal/diskerr"
 	"balsa/log/vfs"
 )
 
@@ -25,6 +26,9 @@ func (l *Log) CheckFiles() error {
 		return nil
 	}
 	names, err := l.fs.ReadDir(l.dir)
+	if diskerr.IsCorrupt(err) {
+		return fmt.Errorf("%w: list %s: %w", ErrCorrupt, l.dir, err)
+	}
 	if err != nil && !isNotExist(err) {
 		return fmt.Errorf("list %s: %w", l.dir, err)
 	}

@@ -40,7 +40,8 @@ func (c *compaction) newReader(ctx context.Context, s *segment) (*batchReader, e
 func (r *batchReader) release() { r.h.release() }
 
 // next moves to the next batch; false at the end.
-func (r *batchReader) next() (bool, error) {
+func (r *batchReader) next() (_ bool, err error) {
+	defer func() { err = r.h.owner.suspectAfter(err) }()
 	r.pos, r.index = r.nextPos, r.nextIndex
 	if r.pos == r.in.end {
 		return false, nil

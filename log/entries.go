@@ -66,7 +66,7 @@ func (s *spans) entry(seg *segment, pos, n, maxBytes int64) bool {
 	if s.bytes > 0 && s.bytes+n > maxBytes {
 		return false
 	}
-	s.add(seg, pos, n)
+	s.add(seg, pos, n, unknownOffset)
 	return true
 }
 
@@ -122,7 +122,7 @@ func (l *Log) entriesOf(v *view, k int, sp *spans, pos int64, last Index, maxByt
 	if int64(far.pos) <= pos {
 		far = indexEntry{pos: uint32(pos), relIndex: uint32(s.relIndex(sp.last) + 1), relOffset: uint32(s.rel(sp.next))}
 	} else {
-		sp.add(s, pos, int64(far.pos)-pos)
+		sp.add(s, pos, int64(far.pos)-pos, unknownOffset)
 		sp.last, sp.next = s.baseIndex+Index(far.relIndex)-1, s.base+Offset(far.relOffset)
 	}
 	c, err := s.cursor(far, end)

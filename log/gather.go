@@ -77,7 +77,7 @@ func (l *Log) gather(v *view, w *window) error {
 		f := gatherer{pos: pos, offset: offset}
 		var more bool
 		if out, more, err = f.run(v.segments[k], end, w, out); err != nil {
-			return err
+			return v.segments[k].data.suspectAfter(err)
 		}
 		if !more {
 			break
@@ -85,7 +85,7 @@ func (l *Log) gather(v *view, w *window) error {
 		pos, offset = 0, f.offset
 	}
 	n := int64(len(out))
-	w.bytes, w.list = n, []span{{data: out, len: n}}
+	w.bytes, w.list, w.gathered = n, []span{{data: out, len: n}}, true
 	return nil
 }
 
@@ -127,6 +127,9 @@ func (f *gatherer) run(s *segment, end int64, w *window, out []byte) ([]byte, bo
 			}
 			if out, err = f.copy(out, int(b.Length)); err != nil {
 				return out, false, err
+			}
+			if !batch.Batch(out[len(out)-int(b.Length):]).CheckCRC() {
+				s.data.suspect.Store(true) // the reader cannot do that: the copy names no segment
 			}
 			w.next = b.NextOffset()
 		}

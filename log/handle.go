@@ -142,10 +142,7 @@ func (f *lazyFile) open() (h *handle, opened bool, err error) {
 		}
 		file, err := f.disk.OpenFile(f.path, false)
 		if err != nil {
-			if isUnreadable(err) {
-				f.suspect.Store(true)
-			}
-			return nil, false, err
+			return nil, false, f.suspectAfter(err)
 		}
 		f.adopt(file)
 		opened = true

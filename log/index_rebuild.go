@@ -20,7 +20,7 @@ func (l *Log) withIndex(s *segment, fn func(*indexView) error) error {
 			v.release()
 		}
 		if !errors.Is(err, errIndexDamaged) {
-			return err
+			return s.data.suspectAfter(err)
 		}
 		if attempt == 2 {
 			return corrupt(s.index.file.path, 0, "index is still damaged after it was rebuilt")

@@ -149,7 +149,8 @@ func (l *Log) Entry(i Index) (batch.Batch, error) {
 }
 
 // read returns the batch after checking its CRC.
-func (at place) read() (batch.Batch, error) {
+func (at place) read() (_ batch.Batch, err error) {
+	defer func() { err = at.segment.data.suspectAfter(err) }()
 	h, err := at.segment.data.acquire()
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 
+	"balsa/internal/diskerr"
 	"balsa/log/journal"
 	"balsa/log/vfs"
 )
@@ -13,7 +14,7 @@ import (
 // there is none.
 //
 // Open reads only the data that was written after the last clean point, and cuts off a torn append.
-// After ErrCorrupt the directory is unchanged. ErrFailed means that the disk failed to write. Open
+// ErrCorrupt means damage, which Open leaves as it is. ErrFailed means that the disk failed to write. Open
 // may be tried again then, because it rewrites all data that the disk may lack.
 func Open(dir string, opts Options) (*Log, Checkpoint, error) {
 	opts = opts.withDefaults()
@@ -28,6 +29,9 @@ func Open(dir string, opts Options) (*Log, Checkpoint, error) {
 			s.retire(ErrClosed)
 		}
 		l.journal.Close(false)
+		if diskerr.IsCorrupt(err) {
+			err = fmt.Errorf("%w: %w", ErrCorrupt, err)
+		}
 		return nil, Checkpoint{}, fmt.Errorf("open log %s: %w", dir, err)
 	}
 	return l, c, nil

@@ -11,7 +11,7 @@ import (
 // last ends before `limit`, usually the high watermark. Together they have at most maxBytes, but
 // with minOne the first batch is returned whatever its size. The result is empty if from >= limit.
 // ErrOffsetOutOfRange means that from lies before FirstOffset or behind NextOffset. The reader has
-// to check CRCs.
+// to check CRCs, see Slice.AppendVerified.
 func (l *Log) Read(from, limit Offset, maxBytes int, minOne bool) (Slice, error) {
 	for {
 		v, err := l.view()
@@ -101,7 +101,7 @@ func (w *window) take(s *segment, h *batch.Header, pos int64) bool {
 	case len(w.list) == maxSpans:
 		return false
 	}
-	w.add(s, pos, int64(h.Length))
+	w.add(s, pos, int64(h.Length), h.BaseOffset)
 	w.next = h.NextOffset()
 	return true
 }
@@ -214,7 +214,7 @@ func (w *window) jump(x *indexView, s *segment, c *cursor, slot int) (int, error
 		}
 	}
 	if n := int64(last.pos) - start; n > 0 && len(w.list) < maxSpans {
-		w.add(s, start, n)
+		w.add(s, start, n, c.offset)
 		w.next = s.base + Offset(last.relOffset)
 		c.pos, c.offset, c.index = int64(last.pos), s.base+Offset(last.relOffset), s.baseIndex+Index(last.relIndex)
 	}

@@ -20,6 +20,8 @@ type Slice struct {
 	memory *Memory // the limit from which the copied bytes were taken
 	taken  int64
 
+	adjacent bool // each batch begins at the offset after the last one, unless it begins a located range
+
 	released func() // called by Release; may be nil
 }
 
@@ -44,7 +46,9 @@ type Range struct {
 	File     io.ReaderAt
 	Pos, Len int64
 
-	h *handle
+	h       *handle
+	first   Offset // of the batch at Pos, if the range is located
+	located bool
 }
 
 // Send writes n bytes of the range to w, beginning at its byte `at`. It uses sendfile if the file
@@ -110,7 +114,10 @@ type span struct {
 	segment  *segment // nil when the bytes are in data
 	pos, len int64
 	data     []byte
+	first    Offset // of the batch at pos, or unknownOffset; only in a segment
 }
+
+const unknownOffset Offset = -1
 
 // spans collects the byte ranges of a slice. Adjacent ones are joined.
 type spans struct {
@@ -119,11 +126,13 @@ type spans struct {
 	next  Offset
 	last  Index
 
+	gathered bool // the only span has batches from many places
+
 	memory *Memory // see Slice
 	taken  int64
 }
 
-func (s *spans) add(seg *segment, pos, n int64) {
+func (s *spans) add(seg *segment, pos, n int64, first Offset) {
 	if n == 0 {
 		return
 	}
@@ -132,7 +141,7 @@ func (s *spans) add(seg *segment, pos, n int64) {
 		s.list[k].len += n
 		return
 	}
-	s.list = append(s.list, span{segment: seg, pos: pos, len: n})
+	s.list = append(s.list, span{segment: seg, pos: pos, len: n, first: first})
 }
 
 // maxSpans limits the ranges of one read. Internal batches split a read into several.
@@ -141,6 +150,7 @@ const maxSpans = 512
 // open opens the files and returns the slice.
 func (s *spans) open() (Slice, error) {
 	out := Slice{Bytes: s.bytes, NextOffset: s.next, Ranges: make([]Range, 0, len(s.list)), memory: s.memory, taken: s.taken}
+	out.adjacent = !s.gathered
 	for _, sp := range s.list {
 		if sp.segment == nil {
 			out.Ranges = append(out.Ranges, Range{File: netio.SendFileBytes(sp.data), Len: sp.len})
@@ -153,13 +163,14 @@ func (s *spans) open() (Slice, error) {
 		}
 		// Only the bytes in the file can leave by sendfile. The last range releases the handle.
 		buffered := min(h.buffer.before(sp.pos+sp.len), sp.len)
-		written := sp.len - buffered
+		written, head := sp.len-buffered, len(out.Ranges)
 		if written > 0 {
 			out.Ranges = append(out.Ranges, Range{File: h.File, Pos: sp.pos, Len: written})
 		}
 		if buffered > 0 {
 			out.Ranges = append(out.Ranges, Range{File: h, Pos: sp.pos + written, Len: buffered})
 		}
+		out.Ranges[head].first, out.Ranges[head].located = sp.first, sp.first != unknownOffset
 		out.Ranges[len(out.Ranges)-1].h = h
 	}
 	return out, nil

@@ -6,6 +6,7 @@ import (
 	"io"
 	"syscall"
 
+	"balsa/internal/diskerr"
 	"balsa/log/batch"
 )
 
@@ -43,23 +44,94 @@ func (l *Log) verify(first, limit Index, maxBytes int) (last Index, bytes int, e
 	}
 	defer s.Release()
 	all, err := s.AppendTo(nil)
-	for b, due := all, Offset(-1); len(b) > 0; {
-		h, err := batch.ParseHeader(b)
-		if err != nil || int(h.Length) > len(b) || due >= 0 && h.BaseOffset != due {
-			return 0, 0, fmt.Errorf("%w: a batch has a damaged header", ErrCorrupt)
-		}
-		if !batch.Batch(b[:h.Length]).CheckCRC() {
-			return 0, 0, fmt.Errorf("%w: the batch at offset %d has a wrong checksum", ErrCorrupt, h.BaseOffset)
-		}
-		b, due = b[h.Length:], h.NextOffset()
+	if err == nil {
+		_, _, err = s.check(all)
 	}
 	return last, len(all), err
 }
 
+// AppendVerified is AppendTo for readers that use the records, or give them a new checksum. At a
+// damaged batch it returns ErrCorrupt, and the segment becomes a suspect (TakeSuspect).
+func (s *Slice) AppendVerified(dst []byte) ([]byte, error) {
+	out, _, err := s.appendChecked(dst)
+	if err != nil {
+		return dst, err
+	}
+	return out, nil
+}
+
+// AppendIntact is AppendVerified, but fails only if the first batch is damaged. Otherwise it ends
+// before a damaged batch, and lowers Bytes and NextOffset. The slice cannot be read again then.
+func (s *Slice) AppendIntact(dst []byte) ([]byte, error) {
+	out, next, err := s.appendChecked(dst)
+	if err != nil && len(out) > len(dst) {
+		s.Bytes, s.NextOffset, err = int64(len(out)-len(dst)), next, nil
+	}
+	return out, err
+}
+
+// appendChecked appends the batches before the first damaged one, and returns the offset after them.
+func (s *Slice) appendChecked(dst []byte) (_ []byte, next Offset, _ error) {
+	out, err := s.AppendTo(dst)
+	if err != nil {
+		return dst, 0, err
+	}
+	intact, next, err := s.check(out[len(dst):])
+	if err != nil {
+		s.suspectFrom(int64(intact))
+	}
+	return out[:len(dst)+intact], next, err
+}
+
+// check returns the number of the slice's bytes that come before the first damaged batch, and the
+// offset after them. No CRC covers a base offset, so it compares those with the log's.
+func (s *Slice) check(all []byte) (intact int, next Offset, _ error) {
+	ranges, rangeAt, due := s.Ranges, 0, unknownOffset
+	for intact < len(all) {
+		for ; len(ranges) > 0 && rangeAt <= intact; rangeAt, ranges = rangeAt+int(ranges[0].Len), ranges[1:] {
+			if ranges[0].located && rangeAt == intact {
+				due = ranges[0].first
+			}
+		}
+		b := all[intact:]
+		h, err := batch.ParseHeader(b)
+		if err != nil || int(h.Length) > len(b) || due != unknownOffset && h.BaseOffset != due {
+			return intact, next, fmt.Errorf("%w: a batch has a damaged header", ErrCorrupt)
+		}
+		if !batch.Batch(b[:h.Length]).CheckCRC() {
+			return intact, next, fmt.Errorf(
+				"%w: the batch at offset %d has a wrong checksum, and ends before offset %d",
+				ErrCorrupt, h.BaseOffset, h.NextOffset())
+		}
+		if intact, next = intact+int(h.Length), h.NextOffset(); s.adjacent {
+			due = next
+		}
+	}
+	return intact, next, nil
+}
+
+// suspectFrom calls Suspect for the segment that has a byte of the slice.
+func (s *Slice) suspectFrom(at int64) {
+	for _, r := range s.Ranges {
+		if at -= r.Len; at < 0 && r.h != nil { // only the last range of a file has its handle
+			r.Suspect()
+			return
+		}
+	}
+}
+
 // isUnreadable reports whether an error is due to a file, and not to a socket or a lack of descriptors.
 func isUnreadable(err error) bool {
-	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) || errors.Is(err, syscall.EACCES) ||
+	return diskerr.IsUnreadable(err) || errors.Is(err, syscall.EACCES) ||
 		isNotExist(err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// suspectAfter makes the file a suspect if err says that it is damaged or unreadable. It returns err.
+func (f *lazyFile) suspectAfter(err error) error {
+	if err != nil && (errors.Is(err, ErrCorrupt) || isUnreadable(err)) {
+		f.suspect.Store(true)
+	}
+	return err
 }
 
 // Suspect notes that the range could not be read, or that its receiver has found it damaged.

@@ -1,11 +1,13 @@
 package log
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"syscall"
 	"testing"
 
+	"balsa/log/batch"
 	"balsa/log/vfs"
 )
 
@@ -49,7 +51,7 @@ func TestFailedReadMakesItsSegmentASuspect(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Release()
-	for fault, damage := range map[error]bool{syscall.EIO: true, syscall.ENOMEM: false} {
+	for fault, damage := range map[error]bool{syscall.EIO: true, syscall.EILSEQ: true, syscall.ENOMEM: false} {
 		k.l.TakeSuspect()
 		disk.Inject(vfs.Fail(vfs.OpRead).With(fault))
 		sent := s.Send(io.Discard)
@@ -57,6 +59,64 @@ func TestFailedReadMakesItsSegmentASuspect(t *testing.T) {
 			t.Errorf("%v: suspect up to %d", sent, end)
 		}
 		if _, err := verifyAll(k.l); err == nil || errors.Is(err, ErrCorrupt) != damage {
+			t.Errorf("%v: %v", fault, err)
+		}
+	}
+}
+
+// Each byte of three batches changes in turn, apart from their epochs, which no reader of records needs.
+func TestIntactBatchesEndBeforeDamage(t *testing.T) {
+	disk := vfs.NewMem()
+	k := newKeyedLog(t, 1, disk)
+	k.fill(200, 10)
+	read := func() (Slice, []byte, error) {
+		s, err := k.l.Read(0, k.l.segments[1].base, 1<<20, true)
+		if err != nil {
+			return s, nil, err
+		}
+		defer s.Release()
+		b, err := s.AppendIntact(nil)
+		return s, b, err
+	}
+	_, all, err := read()
+	f, opened := disk.OpenFile(k.l.segments[0].data.path, false)
+	if err != nil || opened != nil {
+		t.Fatal(err, opened)
+	}
+	stored, _ := disk.ReadFile(k.l.segments[0].data.path)
+	start := 0
+	for range 3 {
+		h := batch.Batch(all[start:]).Header()
+		for i := range int(h.Length) {
+			if 12 <= i && i < 16 {
+				continue
+			}
+			pos := int64(bytes.Index(stored, all[start:][:h.Length]) + i)
+			_, _ = f.WriteAt([]byte{all[start+i] ^ 1}, pos)
+			s, got, err := read()
+			if len(got) > start || err == nil && (s.NextOffset != h.BaseOffset || len(got) == 0) {
+				t.Errorf("byte %d+%d: %d bytes before offset %d: %v", start, i, len(got), s.NextOffset, err)
+			}
+			if _, end := k.l.TakeSuspect(); end != k.l.segments[1].baseIndex {
+				t.Errorf("byte %d of the batch at %d: suspect up to %d", i, start, end)
+			}
+			_, _ = f.WriteAt(all[start+i:][:1], pos)
+		}
+		start += int(h.Length)
+	}
+}
+
+// EIO may pass, so the caller tries again. The other error makes it rebuild the replica.
+func TestOpenTellsACorruptFileFromAFailingDisk(t *testing.T) {
+	for fault, damage := range map[error]bool{syscall.EIO: false, syscall.EBADMSG: true} {
+		disk := vfs.Injected(vfs.NewMem())
+		k := newKeyedLog(t, 1, disk)
+		k.fill(200, 10)
+		if err := k.l.Close(); err != nil {
+			t.Fatal(err)
+		}
+		disk.Inject(vfs.Fail(vfs.OpRead).With(fault))
+		if _, _, err := Open(k.l.dir, Options{FS: disk}); err == nil || errors.Is(err, ErrCorrupt) != damage {
 			t.Errorf("%v: %v", fault, err)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"balsa/internal/diskerr"
 )
 
 // ErrorCode returns Kafka's error code for err:
@@ -26,7 +28,8 @@ func ErrorCode(err error) int16 {
 		return known.Code
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return kerr.RequestTimedOut.Code
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EIO), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EROFS):
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EROFS),
+		diskerr.IsUnreadable(err):
 		return kerr.KafkaStorageError.Code
 	default:
 		return kerr.UnknownServerError.Code

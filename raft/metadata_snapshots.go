@@ -15,11 +15,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/internal/boltfile"
+	"balsa/internal/diskerr"
 	"balsa/log/vfs"
 )
 
@@ -41,6 +41,9 @@ type storedSnapshot struct {
 // would skip a damaged one.
 func readSnapshots(dir string, check metadataCheck) ([]*storedSnapshot, error) {
 	names, err := os.ReadDir(filepath.Join(dir, snapshotsDir))
+	if diskerr.IsUnreadable(err) {
+		return nil, describeFile(filepath.Join(dir, snapshotsDir), boltfile.Damagef("%s", err.Error()))
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list metadata snapshots: %w", err)
 	}
@@ -72,7 +75,7 @@ func (s *storedSnapshot) read(path string, check metadataCheck) error {
 	if err == nil {
 		state, err = os.ReadFile(filepath.Join(path, "state.bin"))
 	}
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO) {
+	if errors.Is(err, fs.ErrNotExist) || diskerr.IsUnreadable(err) {
 		return boltfile.Damagef("%s", err.Error())
 	}
 	if err != nil {

@@ -28,7 +28,7 @@ func (g *Group) Replay(fn func(batch.Batch) error) (start log.Offset, err error)
 		if err != nil {
 			return 0, fmt.Errorf("replay %s: %w", g.id, err)
 		}
-		buffer, err = s.AppendTo(buffer[:0])
+		buffer, err = s.AppendVerified(buffer[:0])
 		s.Release()
 		if err != nil {
 			return 0, fmt.Errorf("replay %s: %w", g.id, err)

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+
+	"balsa/internal/diskerr"
 )
 
 // DamagedSuffix ends the name under which Replace keeps the previous file. Only the latest one is kept.
@@ -50,7 +52,8 @@ func (f *File[DB]) Open() (err error) {
 		return err
 	}
 	// Otherwise a power cut could remove the file, or bring back its predecessor.
-	if err := errors.Join(fsync(filepath.Dir(f.Path)), fsync(filepath.Dir(filepath.Dir(f.Path)))); err != nil {
+	folder := filepath.Dir(f.Path)
+	if err := errors.Join(fsync(folder), diskerr.OfParent(fsync(filepath.Dir(folder)))); err != nil {
 		return err
 	}
 	var file *os.File

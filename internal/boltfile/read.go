@@ -16,6 +16,8 @@ import (
 	"os"
 	"slices"
 	"sync"
+
+	"balsa/internal/diskerr"
 )
 
 // ErrDamaged means that a file has lost some of its content.
@@ -64,10 +66,18 @@ func Read(path string, visit Visit) (Info, error) {
 		return Info{}, ErrEmpty
 	}
 	if err != nil {
-		return Info{}, err
+		return Info{}, asDamage(err)
 	}
 	info, err := read(f, nil, visit)
 	return info, errors.Join(err, f.Close())
+}
+
+// asDamage returns ErrDamaged in place of an error by which the file system calls a file unreadable.
+func asDamage(err error) error {
+	if diskerr.IsUnreadable(err) {
+		return Damagef("%s", err.Error())
+	}
+	return err
 }
 
 // reader is one pass over a file.
@@ -108,7 +118,7 @@ func (s *spareBuffers) put(b *buffers) { *s = append(*s, b) }
 func read(f *os.File, keys [][]byte, visit Visit) (Info, error) {
 	stat, err := f.Stat()
 	if err != nil {
-		return Info{}, err
+		return Info{}, asDamage(err)
 	}
 	if stat.Size() == 0 {
 		return Info{}, ErrEmpty

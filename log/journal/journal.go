@@ -199,8 +199,13 @@ func (j *Journal) Close() error {
 	return nil
 }
 
-// SyncTimes returns how long the fsyncs of the journal's own files took.
-func (j *Journal) SyncTimes() *histogram.Histogram { return &j.syncs }
+// SyncTimes returns how long the fsyncs of the journal's own files took. A nil Journal has had none.
+func (j *Journal) SyncTimes() *histogram.Histogram {
+	if j == nil {
+		return new(histogram.Histogram)
+	}
+	return &j.syncs
+}
 
 // Writer returns the writer for the files in dir, which lies in the data directory. If the journal
 // still covers files there, because their log failed, it first makes them durable as Open does.

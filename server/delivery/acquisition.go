@@ -250,7 +250,7 @@ func (a *acquisition) read(r *step) (acquisitionState, error) {
 	if slice.Bytes > int64(a.pieces.bytesLeft) && !a.pieces.anySize || !a.args.Memory.Grow(slice.Bytes) {
 		return finished, nil
 	}
-	found, err := e.scan(slice, aborted, r.span)
+	found, err := e.scan(&slice, aborted, r.span)
 	if err != nil || !a.keep(found) {
 		return finished, err
 	}

@@ -45,7 +45,7 @@ func (s *dueSearch) search(first, last log.Offset) (more bool) {
 		if err != nil {
 			return false
 		}
-		found, err := e.scan(slice, nil, s.span)
+		found, err := e.scan(&slice, nil, s.span)
 		s.span.from, first = slice.NextOffset, s.span.from
 		s.left -= max(slice.Bytes, batchReadCost)
 		slice.Release()

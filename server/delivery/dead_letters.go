@@ -203,17 +203,14 @@ func (w *letterCollector) addPiece(run *share.Run, at log.Offset) (next log.Offs
 	if err != nil {
 		return at, err
 	}
-	data, err := slice.AppendTo(nil)
+	data, err := slice.AppendIntact(nil)
 	next = slice.NextOffset
 	slice.Release()
 	if err != nil {
 		return at, storageError(err)
 	}
 	for len(data) > 0 && !w.full() {
-		h, err := batch.ParseHeader(data)
-		if err != nil {
-			return at, storageError(err)
-		}
+		h := batch.Batch(data).Header()
 		b := batch.Batch(data[:h.Length])
 		data, next = data[h.Length:], h.NextOffset()
 		if h.IsControl() || isAborted(&h, aborted) {

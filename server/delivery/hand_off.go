@@ -169,7 +169,7 @@ func (e *Engine) readBatch(base log.Offset, size int) ([]byte, error) {
 		return nil, err
 	}
 	defer slice.Release()
-	data, err := slice.AppendTo(nil)
+	data, err := slice.AppendVerified(nil)
 	if err != nil {
 		return nil, storageError(err)
 	}

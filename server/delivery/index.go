@@ -120,7 +120,7 @@ func (e *Engine) readForIndex(read *indexRead, maxBytes int, budget *cpuBudget) 
 	if slice.Bytes > pooledFrom {
 		span.buffer = e.Turns.buffers.Get(int(slice.Bytes))[:0]
 	}
-	return e.scan(slice, aborted, span)
+	return e.scan(&slice, aborted, span)
 }
 
 // pooledFrom is the size above which the memory of an indexRead is reused. Otherwise the heap would

@@ -95,9 +95,9 @@ type scanned struct {
 // scan splits a slice that was read for span into batches. It marks the offsets to skip:
 // transaction markers, aborted transactions, and holes that compaction has left. An empty slice
 // means that all of span is a hole. The result ends before a record that span.budget does not
-// allow.
-func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (scanned, error) {
-	data, err := s.AppendTo(span.buffer)
+// allow. It also ends before a damaged batch, as s does then. So nobody acquires such a batch.
+func (e *Engine) scan(s *log.Slice, aborted []log.AbortedTxn, span readSpan) (scanned, error) {
+	data, err := s.AppendIntact(span.buffer)
 	if err != nil {
 		return scanned{}, storageError(err)
 	}
@@ -109,13 +109,7 @@ func (e *Engine) scan(s log.Slice, aborted []log.AbortedTxn, span readSpan) (sca
 	next := span.from
 	for at := 0; at < len(data); {
 		b := batch.Batch(data[at:])
-		h, err := batch.ParseHeader(b)
-		if err == nil && int(h.Length) > len(b) {
-			err = fmt.Errorf("%w: length field says %d bytes, %d are left", batch.ErrCorrupt, h.Length, len(b))
-		}
-		if err != nil {
-			return scanned{}, fmt.Errorf("%w: batch at offset %d: %w", kerr.KafkaStorageError, next, err)
-		}
+		h := b.Header()
 		if h.BaseOffset > next {
 			if err := e.skipHole(&found, next, h.BaseOffset-1, at); err != nil {
 				return scanned{}, err
@@ -305,7 +299,7 @@ func (e *Engine) readPiece(span readSpan, to log.Offset) (piece, error) {
 		return piece{}, err
 	}
 	defer slice.Release()
-	found, err := e.scan(slice, aborted, span)
+	found, err := e.scan(&slice, aborted, span)
 	if err != nil {
 		return piece{}, err
 	}

@@ -28,6 +28,8 @@ type fetching struct {
 	election electionWait
 	max      int
 	min      int64
+	// direct says that a front end asks. Its client sees no checksum, and sendfile is of no use to it.
+	direct bool
 
 	// Results of the last evaluation:
 	results []fetched
@@ -69,7 +71,8 @@ func (b *Broker) fetch(_ context.Context, r *Request) Reply {
 	}
 	f := &fetching{
 		broker: b, req: req, work: &r.work, rights: r.Rights, session: session, waiting: r.Waiting, election: electionWait{work: &r.work},
-		max: min(max(int(req.MaxBytes), 0), most),
+		direct: r.session.direct,
+		max:    min(max(int(req.MaxBytes), 0), most),
 	}
 	f.min = int64(min(max(int(req.MinBytes), 0), f.max))
 	f.run(r)
@@ -279,6 +282,7 @@ func (f *fetching) fetchFrom(img *cluster.Image, p *sessionPartition, r *fetched
 		ReadCommitted:      f.committed(),
 		Waits:              f.req.MaxWaitMillis > 0,
 		Follower:           f.rackAware(),
+		Verified:           f.direct,
 	}
 	preferred := f.preferredReplica(img, t, p.partition, r.replica, args.Offset)
 	if preferred >= 0 {

@@ -21,6 +21,8 @@ type FetchArgs struct {
 	ReadCommitted      bool
 	Follower           bool // a follower may answer, too (KIP-392)
 	Waits              bool // the client is ready to wait for records, so it is a consumer: see Idle
+	// Verified leaves out a damaged batch and all behind it. The records are copied into memory for that.
+	Verified bool
 }
 
 // Fetched is the result of a Fetch. The caller releases Slice.
@@ -81,7 +83,25 @@ func (p *Partition) Fetch(a FetchArgs) (Fetched, error) {
 	if f.Loading = errors.Is(err, cache.ErrLoading); f.Loading {
 		return f, nil
 	}
+	if err == nil && a.Verified {
+		f.Slice, err = intactCopy(f.Slice)
+	}
 	return f, err
+}
+
+// intactCopy releases a slice, and returns its batches up to the first damaged one.
+func intactCopy(s log.Slice) (log.Slice, error) {
+	if s.Bytes == 0 {
+		return s, nil
+	}
+	defer s.Release()
+	data, err := s.AppendIntact(nil)
+	if err != nil {
+		return log.Slice{}, readError(err)
+	}
+	intact := log.InMemory(data, nil)
+	intact.NextOffset = s.NextOffset
+	return intact, nil
 }
 
 // read reads batches between two offsets. With committed it also returns the aborted transactions

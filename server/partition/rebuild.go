@@ -230,7 +230,7 @@ func (r *Rebuild) apply(ctx context.Context, m *machine, next, covered log.Index
 		}
 		slice, _, err := r.plog.ReadEntries(next, last, rebuildBytes)
 		if err == nil {
-			buffer, err = slice.AppendTo(buffer[:0])
+			buffer, err = slice.AppendVerified(buffer[:0])
 			slice.Release()
 		}
 		if err != nil {

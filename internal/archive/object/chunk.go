@@ -54,7 +54,7 @@ func (c *Chunk) Check(stored []byte) (Entries, error) {
 	if got, want := c.checksum(entries), binary.BigEndian.Uint32(stored[c.Bytes:]); got != want {
 		return nil, fmt.Errorf("%w: entries %d to %d have checksum %08x, want %08x", store.ErrDamaged, c.First, c.Last, got, want)
 	}
-	return entries, c.checkHeaders(entries, func(*batch.Header, batch.Batch) bool { return true })
+	return entries, c.checkHeaders(entries, nil)
 }
 
 // checksum begins with the chunk's index, so that the bytes of another chunk do not pass.
@@ -62,14 +62,18 @@ func (c *Chunk) checksum(entries []byte) uint32 {
 	return crc32.Update(uint32(c.First), crc32.MakeTable(crc32.Castagnoli), entries)
 }
 
-// checkHeaders checks that entries are the whole batches that c describes, and that each is ok.
-func (c *Chunk) checkHeaders(entries []byte, ok func(*batch.Header, batch.Batch) bool) error {
+// checkHeaders checks that entries are the whole batches that c describes. It passes each header to
+// seen, which may be nil.
+func (c *Chunk) checkHeaders(entries []byte, seen func(*batch.Header)) error {
 	var h batch.Header
 	index := c.First
 	for len(entries) > 0 {
 		var err error
-		if h, err = batch.ParseHeader(entries); err != nil || int(h.Length) > len(entries) || !ok(&h, entries[:h.Length]) {
+		if h, err = batch.ParseHeader(entries); err != nil || int(h.Length) > len(entries) {
 			return fmt.Errorf("%w: entry %d is no valid batch", store.ErrDamaged, index)
+		}
+		if seen != nil {
+			seen(&h)
 		}
 		entries, index = entries[h.Length:], index+log.Index(h.Entries())
 	}

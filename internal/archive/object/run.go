@@ -54,17 +54,11 @@ func (r Run) Release() {
 // which may be nil.
 func (s *Source) Part(seen func(*batch.Header)) Part {
 	return Part{Size: s.Size(), Append: func(b []byte) ([]byte, error) {
-		b, err := s.slice.AppendTo(b)
+		b, err := s.slice.AppendVerified(b)
 		if err != nil {
 			return nil, err
 		}
-		err = s.checkHeaders(b, func(h *batch.Header, stored batch.Batch) bool {
-			if seen != nil {
-				seen(h)
-			}
-			return stored.CheckCRC()
-		})
-		if err != nil {
+		if err := s.checkHeaders(b, seen); err != nil {
 			return nil, fmt.Errorf("%w: %v", log.ErrCorrupt, err) //nolint:errorlint // the damage is not the store's
 		}
 		return binary.BigEndian.AppendUint32(b, s.checksum(b)), nil

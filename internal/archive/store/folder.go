@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"balsa/internal/diskerr"
 	"balsa/log/vfs"
 )
 
@@ -228,12 +229,7 @@ func (u *upload) publish(name string, place placement) error {
 	if err := u.fs.SyncDir(u.top); err != nil {
 		return err
 	}
-	// If the parent is closed to this user, an administrator has created the top folder.
-	err := u.fs.SyncDir(path.Dir(u.top))
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EINVAL) {
-		return nil
-	}
-	return err
+	return diskerr.OfParent(u.fs.SyncDir(path.Dir(u.top)))
 }
 
 func (u *upload) discard() {
