@@ -41,8 +41,8 @@ func (v *View) HandOver(ctx context.Context) {
 	}
 }
 
-// yield moves leaderships to fitter nodes while this one is demoted, or its disk is unhealthy. So they
-// stay if all nodes are alike. A withdrawn node cannot hand over: the others elect its successors.
+// yield moves leaderships to fitter nodes while this one is demoted, or its disk or clock is bad. So
+// they stay if all nodes are alike. A withdrawn node cannot hand over: the others elect its successors.
 func (v *View) yield(ctx context.Context) {
 	own := v.nodes.Fitness(v.node, time.Now())
 	if own == nodes.Absent || own > nodes.Demoted || v.nodes.Withdrawn() {
@@ -51,7 +51,8 @@ func (v *View) yield(ctx context.Context) {
 	if moved := v.handOver(ctx, own); moved > 0 {
 		state := v.nodes.State(v.node, time.Now())
 		v.balancer.logger.Info("handed over leaderships to fitter nodes",
-			"partitions", moved, "disk", state.Disk.Predicate(), "demoted", state.Demoted)
+			"partitions", moved, "disk", state.Disk.Predicate(), "demoted", state.Demoted,
+			"wrong clock", own == nodes.WrongClock)
 	}
 }
 

@@ -1,9 +1,14 @@
 package nodes
 
 import (
+	"context"
+	"fmt"
+	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"balsa/log/vfs"
 	"balsa/raft"
 )
 
@@ -85,5 +90,59 @@ func TestOldReadingsProveNothing(t *testing.T) {
 		w.expectClocks(clockAge, "nn")
 		w.Cut(1)
 		w.expectClocks(2*doubtInterval, "yy")
+	})
+}
+
+func TestNodeWithAWrongClockIsUnfitToLead(t *testing.T) {
+	withThree(t, func(w *world) {
+		expect := func(want Fitness) {
+			t.Helper()
+			time.Sleep(restInterval + 2*doubtInterval)
+			for id, n := range w.nodes[1:4] {
+				if got := n.Fitness(3, time.Now()); got != want || n.Fitness(1, time.Now()) != Fit {
+					t.Errorf("node %d finds the fitness %d, want %d", id+1, got, want)
+				}
+			}
+		}
+		for _, skew := range []time.Duration{month, -month} {
+			w.nodes[3].skew.Store(int64(skew))
+			expect(WrongClock)
+			w.nodes[3].skew.Store(0)
+			expect(Fit)
+		}
+	})
+}
+
+func TestGapInTheClockPausesDeletions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		// run starts a node for some time, and returns whether it believes its clock at the start and at the end.
+		run := func(skew, d time.Duration) string {
+			now := func() time.Time { return time.Now().Add(skew) }
+			g := NewClockGap(disk, "/", now, slog.New(slog.DiscardHandler))
+			first := g.Believes(now())
+			ctx, stop := context.WithTimeout(t.Context(), d)
+			defer stop()
+			if g.Run(ctx); g.Believes(now().Add(month)) {
+				t.Error("a leap of a running clock is believed")
+			}
+			return fmt.Sprint(first, g.Believes(now()))
+		}
+		for i, c := range []struct {
+			skew, d time.Duration
+			want    string
+		}{
+			{0, 3 * longestGap, "true true"},
+			{month, gapPause - gapTick, "false false"},
+			{month, gapPause - gapTick, "false false"}, // a restart ends no pause
+			{0, gapTick, "true true"},
+			{longestGap - 3*gapPause, gapTick, "true true"},
+			{month, gapPause + gapTick, "false true"},
+			{month, gapTick, "true true"},
+		} {
+			if got := run(c.skew, c.d); got != c.want {
+				t.Errorf("start %d: %s, want %s", i, got, c.want)
+			}
+		}
 	})
 }

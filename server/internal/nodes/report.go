@@ -33,6 +33,8 @@ type Report struct {
 	Disk     Disk
 	Hears    []heard // the other brokers that answer its heartbeats, sorted
 	Clock    int64   // its system clock when it sent the report, in ms since 1970; 0: it does not tell
+	// WrongClock says that the other nodes outvote its clock. Release 0.6 does not tell.
+	WrongClock bool
 
 	// Replicas can be long, so a Brief report leaves it out. Has names the last report with Replicas that
 	// the sender has got from the receiver.
@@ -77,6 +79,7 @@ type Replicas struct {
 // constantly, and can wait for the next report.
 func (r *Report) differs(o *Report) bool {
 	return r.Stage != o.Stage || r.Services != o.Services || r.Disk.Condition != o.Disk.Condition ||
+		r.WrongClock != o.WrongClock ||
 		!maps.Equal(r.Replicas.OutOfService, o.Replicas.OutOfService) ||
 		!maps.Equal(r.Replicas.NotLed, o.Replicas.NotLed) || !slices.Equal(r.Hears, o.Hears)
 }
@@ -103,6 +106,9 @@ func (r *Report) Fields(f *peer.Fields) {
 		groupMap(f, &r.Replicas.NotLed, groupBytes+1, func(epoch *log.Epoch) { peer.Int(f, epoch) })
 	}
 	r.Has.fields(f)
+	if r.WrongClock || (*wire.Fields)(f).More() {
+		f.Bool(&r.WrongClock)
+	}
 	f.Rest(new([]byte))
 }
 

@@ -83,7 +83,7 @@ func (r *Reporter) Run(ctx context.Context) {
 	timers.Every(ctx, tickInterval, tick)
 }
 
-// Look puts the replicas and the links into this node's report, as each tick does.
+// Look puts the replicas, the links and the verdict on the clock into this node's report, as each tick does.
 func (r *Reporter) Look() {
 	r.looking.Lock()
 	defer r.looking.Unlock()
@@ -95,7 +95,11 @@ func (r *Reporter) Look() {
 			hears = append(hears, heard{node, t.links.Incarnation(node)})
 		}
 	}
-	t.changeRow(t.self, func(own *row) { own.Replicas, own.Hears = replicas, hears })
+	clock := t.judgeClock(r.config.Now(), time.Now())
+	t.changeRow(t.self, func(own *row) {
+		own.Replicas, own.Hears = replicas, hears
+		own.WrongClock = clock.outvoted || own.WrongClock && !clock.agreed // a witness may have gone
+	})
 }
 
 // Exchange exchanges reports with all other nodes now. It returns when each has answered or failed.

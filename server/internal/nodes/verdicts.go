@@ -242,8 +242,9 @@ type Fitness int
 
 // The degrees of Fitness, from the worst to the best.
 const (
-	Absent   Fitness = iota // it is down or stops
-	Impaired                // its disk is full or broken
+	Absent     Fitness = iota // it is down or stops
+	Impaired                  // its disk is full or broken
+	WrongClock                // it would end delays, locks and transactions at the wrong time
 	Slow
 	Demoted // by an operator
 	Flapping
@@ -263,10 +264,12 @@ func (t *Table) Fitness(node raft.NodeID, now time.Time) Fitness {
 	switch disk := t.Disk(node, now); {
 	case !t.links.Accepts(node):
 		return Absent
+	case disk != nodestate.Slow && disk.AffectsNode():
+		return Impaired
+	case t.row(node).WrongClock:
+		return WrongClock
 	case disk == nodestate.Slow:
 		return Slow
-	case disk.AffectsNode():
-		return Impaired
 	case t.image().Demoted(node):
 		return Demoted
 	case t.row(node).history.flaps(now):
