@@ -29,6 +29,11 @@ type HostConfig struct {
 	// Used says that the node has been a member of a cluster with this directory. An empty term store
 	// or metadata log is then damage, and no reason to found a cluster.
 	Used bool
+	// Held keeps the replicas from voting, leading and acknowledging until Release.
+	Held bool
+	// Logs and Metadata are the folders of the partitions' logs and of OpenMetadata. The node is refused
+	// if one of them is older than Dir, see OlderFolders. Either may be zero.
+	Logs, Metadata Folder
 	// Dial connects to a node's peer listener. failed counts the failures in a row. A node may have
 	// several addresses, and failed tells Dial when to try the next: a connection that another node
 	// answers counts as a failure, too. An error that wraps syscall.ECONNREFUSED proves that the
@@ -69,9 +74,10 @@ type Host struct {
 	space       func() Space
 	lowPeers    atomic.Int32 // number of peers that reported less than SpaceAmple
 	draining    atomic.Bool
-	withdrawn   atomic.Bool  // by Withdraw, or because of a Refusal
+	withdrawn   atomic.Bool  // by Withdraw, while held, or because of a Refusal
 	withdrawing sync.Mutex   // held during changes of withdrawn
 	sick        atomic.Bool  // see Withdraw
+	held        atomic.Bool  // see HostConfig.Held
 	cutTime     atomic.Int64 // see PlanCut, in ns since 1970; 0: none
 	stable      *stableDB
 	notices     notices
@@ -119,6 +125,7 @@ func NewHost(c HostConfig) (*Host, error) {
 		peers: map[NodeID]*peer{}, services: map[uint8]Service{},
 	}
 	h.used = c.Used || stable.hasTerms()
+	h.held.Store(c.Held)
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }
 	}
@@ -142,8 +149,8 @@ func NewHost(c HostConfig) (*Host, error) {
 	h.running.Go(func() { keepScrubbing(h.ctx, stable.scrub) })
 	if h.listener != nil {
 		h.running.Go(func() { h.endpoint.Listen(h.ctx, h.listener, h.newInbound) })
-		h.running.Go(func() { h.directory.Run(h.ctx) })
 	}
+	h.running.Go(func() { h.directory.Run(h.ctx) })
 	return h, nil
 }
 

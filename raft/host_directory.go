@@ -20,6 +20,12 @@ var (
 	ErrForgot = directory.ErrForgot
 )
 
+// Folder is a part of a data directory that has a stamp of its own, in its StampFile.
+type Folder = directory.Folder
+
+// StampFile is the file in a Folder by which a Host notices an older copy. An empty one accepts any copy.
+const StampFile = directory.StampFile
+
 // refusalNews is how long a refused peer counts as such. One that still runs calls again sooner.
 const refusalNews = dialTimeout + 2*redialMax
 
@@ -39,6 +45,7 @@ func (h *Host) openDirectory(c HostConfig) error {
 	h.directory, err = directory.Open(directory.Config{
 		Node: int32(h.node), Incarnation: h.endpoint.Incarnation, NewID: directory.ID(id),
 		Store: directoryBucketOf{h.stable}, HasPeers: c.Listener != nil, StrangerTimeout: 2 * refusalNews,
+		Folders: [...]Folder{directory.Logs: c.Logs, directory.Metadata: c.Metadata},
 		Cluster: h.cluster, LearnsCluster: c.Cluster != nil, Judged: h.followRefusal,
 		PeerRefused: withPeer(func(p *peer) { p.refused.set() }),
 		// The new directory's process may have been taken for a copy.
@@ -69,6 +76,10 @@ func (h *Host) followRefusal(began bool) {
 // ErrReplaced or ErrForgot. Meanwhile the node has no links, and its replicas neither lead nor vote. To give
 // the directory's state up, close the host and call Rejoin.
 func (h *Host) Refusal() error { return h.directory.Refused() }
+
+// OlderFolders returns the paths of the folders that are older than the rest of the data directory. If there
+// are any, the Refusal lasts as long as the Host.
+func (h *Host) OlderFolders() []string { return h.directory.OlderFolders() }
 
 // RefusedPeers returns the nodes that run, but with a data directory that the cluster refuses.
 func (h *Host) RefusedPeers() (nodes []NodeID) {

@@ -5,6 +5,8 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
+	"balsa/raft/internal/directory"
+
 	"balsa/internal/timers"
 )
 
@@ -31,7 +33,11 @@ func (m *metadataLog) StoreLogs(logs []*hraft.Log) error {
 	g.trans.idle.storing(logs[len(logs)-1].Index)
 	g.disk.appending.set()
 	defer g.disk.appending.clear()
-	defer g.host.directory.NoteWrite()
+	if g.Joining() { // a replica with damaged files writes nothing to its folder
+		defer g.host.directory.NoteWrite()
+	} else {
+		defer g.host.directory.NoteEntry(directory.Metadata)
+	}
 	err := m.LogStore.StoreLogs(logs)
 	if err == nil {
 		g.trans.stored.set(logs[len(logs)-1].Index)

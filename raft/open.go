@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"balsa/log"
+	"balsa/raft/internal/directory"
 )
 
 // GroupConfig says how to open a replica.
@@ -132,7 +133,7 @@ func (g *Group) prepare(c GroupConfig) (*entryStore, error) {
 func (h *Host) afterAppend(notify func(bytes int64)) func(bytes int64) {
 	observe := h.quiet.observer()
 	return func(bytes int64) {
-		h.directory.NoteWrite()
+		h.directory.NoteEntry(directory.Logs)
 		observe(bytes) // also without records: the workers of a queue wait for such entries
 		if bytes == 0 {
 			return

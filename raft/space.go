@@ -114,7 +114,7 @@ type nodeStatus struct {
 }
 
 func (h *Host) status() nodeStatus {
-	if h.withdrawn.Load() { // without h.space, which may touch the disk
+	if h.withdrawn.Load() && !h.held.Load() { // without h.space, which may touch the disk
 		return nodeStatus{draining: true, withdrawn: true}
 	}
 	return nodeStatus{draining: h.draining.Load(), space: h.space()}

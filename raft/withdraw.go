@@ -13,11 +13,17 @@ func (h *Host) Withdraw(withdrawn bool) {
 	h.updateWithdrawn()
 }
 
+// Release ends HostConfig.Held.
+func (h *Host) Release() {
+	h.held.Store(false)
+	h.updateWithdrawn()
+}
+
 // updateWithdrawn is called after each change of a reason to withdraw.
 func (h *Host) updateWithdrawn() {
 	h.withdrawing.Lock()
 	defer h.withdrawing.Unlock()
-	h.withdrawn.Store(h.Refusal() != nil || h.sick.Load())
+	h.withdrawn.Store(h.Refusal() != nil || h.sick.Load() || h.held.Load())
 }
 
 // DeclineLeaderships does nothing.

@@ -36,7 +36,7 @@ func (s *Server) openArchive() (err error) {
 func (s *Server) runArchive(ctx context.Context) {
 	s.archive.Run(ctx, archiver.Cluster{
 		Host: s.host, Metadata: s.metadata.Group, Registered: s.controller.WaitRegistered,
-		RaiseFeature: s.raiseArchive, Peers: s.peers, Nodes: s.nodes,
+		RaiseFeature: s.raiseArchive, Peers: s.peers, Nodes: s.nodes, MayDelete: s.mayDeleteByAge,
 	})
 }
 

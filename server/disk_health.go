@@ -67,6 +67,8 @@ func (s *Server) unavailable() string {
 		return s.members.RefusalAdvice(!s.config.HasLogins()) // the caller has not logged in
 	case s.stage.isReady():
 		return ""
+	case s.members.FoundingAdvice(false) != "":
+		return s.members.FoundingAdvice(!s.config.HasLogins())
 	case s.metadata.Rebuilding() != nil:
 		return "the node's metadata is damaged: " + rebuildRemedy
 	case s.members.Foreign():

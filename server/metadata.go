@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"balsa/internal/memory"
+	"balsa/raft"
 	"balsa/server/cluster"
 	"balsa/server/controller"
 	"balsa/server/internal/leadership"
@@ -42,10 +43,15 @@ func (s *Server) openMetadata() error {
 	if damage := m.Rebuilding(); damage != nil {
 		if !s.identity.KnowsOthers() {
 			return fmt.Errorf("%w. This node knows no other node that has the metadata, and has changed nothing. "+
-				"Put a good copy of the folder metadata back, or restore a backup into an empty directory with "+
+				"Put the intact folder metadata back, or restore a backup into an empty directory with "+
 				"`balsa restore`; without either, see docs/cluster.md#damaged-metadata", damage)
 		}
 		s.logger.Error("this node's metadata is damaged", "err", damage, "remedy", rebuildRemedy)
+	}
+	if older := s.host.OlderFolders(); len(older) > 0 && !s.identity.KnowsOthers() {
+		return fmt.Errorf("the folder %s is older than the rest of the data directory, or is that of another node: "+
+			"put the latest one back. If that is lost, `truncate -s 0 %s` gives up all changes since this copy",
+			older[0], filepath.Join(older[0], raft.StampFile))
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func TestSingleNodeWaitsForAGoodFile(t *testing.T) {
 				t.Fatal(err)
 			}
 			err := runOnce(t, dir, 1)
-			if s := fmt.Sprint(err); !strings.Contains(s, path+" is damaged") || !strings.Contains(s, "good copy") {
+			if s := fmt.Sprint(err); !strings.Contains(s, path+" is damaged") || !strings.Contains(s, "the intact") {
 				t.Errorf("%d bytes of %s: %v", len(damaged), name, err)
 			}
 			if after, _ := os.ReadFile(path); string(after) != string(damaged) {

@@ -166,6 +166,7 @@ func (s *Server) openReplicas() (err error) {
 		Restore:           s.archive.RestoreTopic,
 		Now:               time.Now,
 		ClockAgreed:       s.nodes.ClockAgreed,
+		MayDelete:         s.mayDeleteByAge,
 		CorrectTime:       s.nodes.CorrectTime,
 		Logger:            s.logger,
 	})
@@ -187,6 +188,9 @@ func (s *Server) openReplicas() (err error) {
 func (s *Server) mayNotDelete() bool { return !isClosed(s.stage.joined) || s.contact.Stale() }
 
 func (s *Server) openJournal() (err error) {
+	if len(s.host.OlderFolders()) > 0 {
+		return nil // the node appends nothing, and the latest logs need the journal when they are back
+	}
 	limit := memory.Limit()
 	s.storage.journal, err = journal.Open(journal.Config{
 		FS:   s.storage.fs,
@@ -221,6 +225,7 @@ func (s *Server) openCoordinator() (err error) {
 		Keeps:         s.keepsRecords,
 		Bounds:        s.bounds,
 		ClockAgreed:   s.nodes.ClockAgreed,
+		MayDelete:     s.mayDeleteByAge,
 		CorrectTime:   s.nodes.CorrectTime,
 		CommitTimeout: coordinator.DefaultCommitTimeout,
 		Logger:        s.logger,

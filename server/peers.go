@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"time"
 
+	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/config"
 	"balsa/server/internal/leadership"
+	"balsa/server/internal/membership"
 	"balsa/server/internal/nodes"
+	"balsa/server/partition"
 	"balsa/server/peer"
 )
 
@@ -32,6 +36,9 @@ func (s *Server) openHost() error {
 		Dir:      s.config.DataDir,
 		Listener: peers,
 		Used:     used,
+		Held:     s.identity.Founding(),
+		Logs:     raft.Folder{FS: s.platform.FS, Path: filepath.Join(s.config.DataDir, partition.LogsDir)},
+		Metadata: raft.Folder{FS: vfs.OS{}, Path: filepath.Join(s.config.DataDir, membership.MetadataDir)}, // as bbolt
 		Dial:     s.identity.Dial,
 		Secure:   s.identity.Dialer.TLS.Accept,
 		Identify: s.identity.Dialer.TLS.Identify,
@@ -58,6 +65,7 @@ func (s *Server) openHost() error {
 // openPeers creates the table of the nodes, the calls between them, and the table of their leaderships.
 func (s *Server) openPeers() error {
 	s.nodes = nodes.NewTable(s.host, s.metadata, s.machine.Image)
+	s.clockGap = nodes.NewClockGap(s.platform.FS, s.config.DataDir, time.Now, s.logger)
 	s.transport = nodes.NewTransport(s.host, s.nodes)
 	s.peers = peer.NewWithState(s.transport, peer.State{
 		Process: s.nodes.Process,
@@ -72,6 +80,11 @@ func (s *Server) openPeers() error {
 	s.leaderTable = leadership.NewTable(s.node, s.machine.Image)
 	s.contact = leadership.NewContact(s.peers, s.metadata, s.machine, s.nodes, s.logger)
 	return nil
+}
+
+// mayDeleteByAge reports whether retention may go by a fresh reading of the system clock.
+func (s *Server) mayDeleteByAge(wall time.Time) bool {
+	return s.nodes.ClockAgreed(wall) && s.clockGap.Believes(wall)
 }
 
 // followerReadCommit is raft.Timing.Commit if consumers read from followers. A follower serves a

@@ -50,7 +50,9 @@ func (s *Server) Run(ctx context.Context) error {
 	s.startBackground(background, &wg)
 	// The admin port opens before the clients' ports, so that probes see the start.
 	s.frontEnds.admin.Serve(func(err error) { s.logger.Error("the admin port takes no more connections", "err", err) })
-	s.metadata.CampaignIfLeaderless()
+	if !s.identity.Founding() { // a founder campaigns when all its peers have answered
+		s.metadata.CampaignIfLeaderless()
+	}
 
 	serving, refuse := context.WithCancel(ctx)
 	defer refuse()
@@ -121,6 +123,7 @@ func (s *Server) startBackground(background context.Context, wg *sync.WaitGroup)
 	wg.Go(func() { s.manager.RunCleaner(background) })
 	wg.Go(func() { s.leaders.Run(background, s.stage.ready) })
 	wg.Go(func() { s.reporter.Run(background) })
+	wg.Go(func() { s.clockGap.Run(background) })
 	wg.Go(func() { s.stage.whenReady(background, s.contact.Run) })
 	wg.Go(func() { s.members.Run(background) })
 	wg.Go(func() { s.remote.Queues.Run(background) })

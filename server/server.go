@@ -64,6 +64,7 @@ type Server struct {
 	metadata    *raft.Metadata
 	nodes       *nodes.Table
 	transport   *nodes.Transport
+	clockGap    *nodes.ClockGap
 	peers       *peer.Peers // typed calls to the other brokers, over transport
 	leaderTable *leadership.Table
 	contact     *leadership.Contact

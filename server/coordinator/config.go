@@ -48,8 +48,8 @@ type Config struct {
 	CreateTopics func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	// Keeps is group.Environment.Keeps. It may be nil.
 	Keeps func(group, topic string) bool
-	// ClockAgreed allows offsets, groups, transactions and their ids to expire. It may be nil.
-	ClockAgreed timers.Agreement
+	// ClockAgreed allows transactions and their ids to expire, and MayDelete offsets and groups. Both may be nil.
+	ClockAgreed, MayDelete timers.Agreement
 	// CorrectTime returns the time of the other nodes if this node's clock is wrong. It may be nil.
 	CorrectTime func(now time.Time) time.Time
 	// Bounds has the limits on what a shard holds. It may be nil.
@@ -94,7 +94,7 @@ func (c Config) environments() environments {
 			Topics:  func() group.Topics { return topics{c.Image()} },
 			Deleted: func(topic [16]byte) bool { return c.Image().Deleted(topic) },
 
-			ClockAgreed:          c.ClockAgreed,
+			ClockAgreed:          c.MayDelete,
 			CorrectTime:          c.CorrectTime,
 			ProducerIDExpiration: expiration,
 			OffsetsRetention:     offsetsRetention,

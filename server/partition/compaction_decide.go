@@ -37,7 +37,7 @@ func (p *Partition) decideCompaction(ctx context.Context, now time.Time, ask cle
 	p.delivery.ProposeSnapshots(minShareUpdates)
 	state := p.compactionState()
 	// The time of a decision also dates the tombstones, so a wrong one must not be stored.
-	if p.plog.CleanedTo() < state.to || !p.clockAgreed.Holds(now) {
+	if p.plog.CleanedTo() < state.to || !p.mayDelete.Holds(now) {
 		return nil
 	}
 	dirty, err := p.plog.Dirty(p.compactionLimit(g), milliseconds(c.MinCompactionLagMs), now)

@@ -248,19 +248,13 @@ func (p *Partition) readIDPiece(d *deduplication, from, end log.Offset) (next lo
 	if slice.Bytes == 0 {
 		return end, nil
 	}
-	data, err := slice.AppendTo(nil)
+	data, err := slice.AppendVerified(nil)
 	if err != nil {
 		return 0, readError(err)
 	}
 	for len(data) > 0 {
 		b := batch.Batch(data)
-		h, err := batch.ParseHeader(b)
-		if err == nil && int(h.Length) > len(b) {
-			err = batch.ErrCorrupt
-		}
-		if err != nil {
-			return 0, readError(err)
-		}
+		h := b.Header()
 		data = data[h.Length:]
 		if h.IsControl() || h.IsTransactional() { // from the time before the topic had this configuration
 			continue
@@ -301,7 +295,7 @@ func (p *Partition) withoutKept(to log.Offset) log.Offset {
 	if c := p.config.Load(); to <= p.logStartOffset() || !c.DeduplicateIDs || c.DeduplicateUntilDone {
 		return to
 	}
-	if !p.clockAgreed.Holds(p.now()) {
+	if !p.mayDelete.Holds(p.now()) {
 		return p.logStartOffset()
 	}
 	return min(to, p.keptForIDs())

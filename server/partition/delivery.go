@@ -41,7 +41,7 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 		WriteDeadLetters: func(ctx context.Context, topic string, records []batch.Record) (int, error) {
 			return m.DeadLetters.WriteDeadLetters(ctx, topic, p.TopicPartition(), records)
 		},
-		Now: p.now, Logger: m.Logger, Turns: &m.filters,
+		Now: p.correctNow, Logger: m.Logger, Turns: &m.filters,
 		JobsLevel: func() bool { return p.image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel }, ReceivedBefore: p.receivedBefore,
 		FreedBelow: func() log.Offset { return p.reclaimState().reached },
 		CaughtUp:   m.caughtUp.Load,

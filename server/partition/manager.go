@@ -78,8 +78,8 @@ type ManagerConfig struct {
 	// Stale says whether even Latest may be outdated, as after a start or an isolation. Meanwhile
 	// leaders make no decisions about retention and compaction, and keep acknowledged records.
 	Stale func() bool
-	// ClockAgreed allows retention by age, compaction and the expiry of messages. It may be nil.
-	ClockAgreed timers.Agreement
+	// ClockAgreed allows the expiry of messages, and MayDelete retention by age and compaction. Both may be nil.
+	ClockAgreed, MayDelete timers.Agreement
 	// CorrectTime returns the time of the other nodes if this node's clock is wrong. It may be nil.
 	CorrectTime func(now time.Time) time.Time
 	// Bounds has the limits on the memory of partitions, and learns of refusals.

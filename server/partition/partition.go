@@ -47,7 +47,7 @@ type Partition struct {
 	phase           atomic.Uint32 // the mirroring.Phase of the machine, for writers
 
 	currentConfig func() (*cluster.TopicConfig, bool) // see Manager.currentConfig
-	clockAgreed   timers.Agreement
+	mayDelete     timers.Agreement
 	correctTime   func(time.Time) time.Time // see ManagerConfig.CorrectTime
 
 	hw       atomic.Int64 // high watermark: the offset after the last committed record

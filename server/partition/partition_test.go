@@ -85,6 +85,7 @@ func (f *fixture) start() {
 		Node: 1, Dir: "data", FS: f.fs, Syncer: raft.NewSyncer(4), Host: host, Resolver: cluster.NewResolver(&c),
 		Logger: slog.New(slog.DiscardHandler), Now: f.clock, RetentionCheck: time.Minute, Latest: f.latest.Load,
 		Stale: f.stale.Load, ClockAgreed: func(time.Time) bool { return f.ahead.Load() == 0 },
+		MayDelete:   func(time.Time) bool { return f.ahead.Load() == 0 },
 		CorrectTime: func(now time.Time) time.Time { return now.Add(-time.Duration(f.ahead.Load())) },
 	})
 	if err != nil {

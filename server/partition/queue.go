@@ -125,7 +125,7 @@ func (p *Partition) ExpireQueue() {
 	}
 	excess := p.retentionPoint(-1, c.RetentionBytes, p.now())
 	args := delivery.ExpireArgs{Excess: max(excess, p.logStartOffset())}
-	if c.RetentionMs >= 0 && p.clockAgreed.Holds(p.now()) {
+	if c.RetentionMs >= 0 && p.mayDelete.Holds(p.now()) {
 		args.Oldest = p.delivery.Ago(max(milliseconds(c.RetentionMs), queueing.Grace))
 		args.Old = p.receivedBefore(args.Oldest)
 	}

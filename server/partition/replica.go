@@ -135,7 +135,7 @@ func (m *Manager) joins(placed cluster.Partition) bool {
 func (m *Manager) newPartition(r *localReplica, t *cluster.Topic, config cluster.TopicConfig) *Partition {
 	p := &Partition{
 		Topic: t.Name, ID: r.id, now: m.Now, queueSegment: m.queueSegment(),
-		clockAgreed: m.ClockAgreed, correctTime: m.CorrectTime,
+		mayDelete: m.MayDelete, correctTime: m.CorrectTime,
 		plog: r.plog, verifying: map[int64]*Verification{}, slots: m.slots, accounts: m.openAccounts(t.Name),
 		decisionApplied: m.cleaner.decisionApplied, reclaimDue: m.cleaner.reclaimDue,
 		logger: m.Logger, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,

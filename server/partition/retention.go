@@ -93,7 +93,7 @@ func (p *Partition) retain(now time.Time) error {
 	if !current || !c.CleanupDelete || c.CleanupAck { // for queues see ExpireQueue
 		return nil
 	}
-	if c.RetentionMs < 0 || !p.clockAgreed.Holds(now) {
+	if c.RetentionMs < 0 || !p.mayDelete.Holds(now) {
 		p.retentionDue = c.RetentionMs >= 0
 		p.proposeRetention(-1, c.RetentionBytes, now)
 		return nil

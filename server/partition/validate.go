@@ -38,7 +38,7 @@ func (p *Partition) validate(b batch.Batch, opts *produceOptions) (batch.Batch, 
 	if s.Header.IsLogAppendTime() {
 		b.SetMaxTimestamp(s.MaxTimestamp, false) // the client's LogAppendTime bit means nothing: message.timestamp.type decides
 	}
-	now := p.receivedAt().UnixMilli()
+	now := p.correctNow().UnixMilli()
 	if err := newRecordRules(c, now).check(b, &s); err != nil {
 		return nil, batch.Header{}, err
 	}
@@ -73,17 +73,13 @@ func (p *Partition) validate(b batch.Batch, opts *produceOptions) (batch.Batch, 
 	return b, b.Header(), nil
 }
 
-// receivedAt returns the time from which the age of a batch counts that arrives now. A clock that is
-// behind is corrected, because a later leader would take the batch for old. One that is ahead is not,
-// because this leader would.
-func (p *Partition) receivedAt() time.Time {
-	now := p.now()
-	if p.correctTime != nil {
-		if corrected := p.correctTime(now); corrected.After(now) {
-			return corrected
-		}
+// correctNow returns the time for the receipt of batches, and for delays and locks. It is that of the other
+// nodes if they outvote this one's clock, because such a node may lead until it has handed over.
+func (p *Partition) correctNow() time.Time {
+	if p.correctTime == nil {
+		return p.now()
 	}
-	return now
+	return p.correctTime(p.now())
 }
 
 // compress recompresses b as compression.type asks. It is called without a lock, so only the

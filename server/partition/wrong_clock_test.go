@@ -3,6 +3,9 @@ package partition
 import (
 	"testing"
 	"time"
+
+	"balsa/log/batch"
+	"balsa/server/delivery"
 )
 
 func TestDisputedClockDeletesNothingByAge(t *testing.T) {
@@ -30,9 +33,9 @@ func TestDisputedClockStillLimitsBytes(t *testing.T) {
 	}
 }
 
-func TestWrongClockMakesNoRecordOld(t *testing.T) {
+func TestWrongClockDatesNoRecord(t *testing.T) {
 	f := newFixture(t, map[string]string{"cleanup.policy": "ack"})
-	for ahead, want := range map[time.Duration]time.Duration{-time.Hour: time.Hour, time.Hour: 0} {
+	for ahead, want := range map[time.Duration]time.Duration{-time.Hour: time.Hour, time.Hour: -time.Hour} {
 		f.ahead.Store(int64(ahead))
 		_, _, offset := f.partition().Offsets()
 		f.put("key", "value")
@@ -40,4 +43,17 @@ func TestWrongClockMakesNoRecordOld(t *testing.T) {
 			t.Errorf("a clock that is %v ahead dates a batch %v later, want %v", ahead, at.Sub(f.clock()), want)
 		}
 	}
+}
+
+func TestWrongClockEndsNoDelay(t *testing.T) {
+	const week = 7 * 24 * time.Hour
+	f := newQueue(t, nil, nil)
+	job := value("later")
+	job.Headers = []batch.RecordHeader{{Key: []byte(delivery.DelayHeader), Value: []byte("3600000")}}
+	f.enqueue(job)
+	f.ahead.Store(int64(week))
+	f.advance(week)
+	f.want("by the wrong clock", f.receive("m", 1))
+	f.advance(time.Hour)
+	f.want("when it is due", f.receive("m", 1), "later/1")
 }

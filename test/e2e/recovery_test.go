@@ -81,10 +81,16 @@ func TestNodeThatForgotWaitsForJoin(t *testing.T) {
 				return strings.Contains(out, "waits for a majority")
 			})
 			must(t, behind.Start())
-			awaitRefusal(t, n, "--join")
-			must(t, errors.Join(other.Start(), n.Stop(waitTimeout)))
-			n.Argv = append(n.Argv, "--join", peerAddress(other))
-			must(t, n.Start())
+			if disk == "empty" {
+				awaitRefusal(t, n, "--join")
+				must(t, errors.Join(other.Start(), n.Stop(waitTimeout)))
+				n.Argv = append(n.Argv, "--join", peerAddress(other))
+				must(t, n.Start())
+			} else {
+				awaitRefusal(t, n, "balsa cluster recover")
+				must(t, other.Start())
+				recoverAt(t, n)
+			}
 			awaitHealth(t, c)
 			must(t, other.Kill())
 			wantValues(t, consume(t, c, "scans", kgo.NewOffset().AtStart(), 2), 0, "a", "b")

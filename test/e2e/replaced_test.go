@@ -69,6 +69,26 @@ func TestReplacementIsTakenBack(t *testing.T) {
 	wantValues(t, consume(t, c, "scans", kgo.NewOffset().AtStart(), 1), 0, "a")
 }
 
+func TestNodeThatKeepsJoinBootsOnceWithoutItsVolume(t *testing.T) {
+	t.Parallel()
+	c := start(t, 3)
+	n := c.Nodes[2]
+	createTopic(t, c, "scans", 1)
+	produce(t, client(t, c), "scans", "a")
+	n.Argv = append(n.Argv, "--join", peerAddress(c.Nodes[0]))
+	must(t, c.Restart(within(t), n, 0))
+	must(t, n.Stop(waitTimeout))
+	mount := unmount(t, n)
+	must(t, c.Restore(within(t), n))
+	must(t, n.Stop(waitTimeout))
+	mount()
+	must(t, c.Restore(within(t), n))
+	awaitHealth(t, c)
+	must(t, c.Nodes[0].Kill())
+	produce(t, client(t, c), "scans", "b")
+	wantValues(t, consume(t, c, "scans", kgo.NewOffset().AtStart(), 2), 0, "a", "b")
+}
+
 func TestEmptyDirectoryJoinsOnlyWithConsent(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3)

@@ -56,7 +56,16 @@ func snapshot(t *testing.T, n *harness.Node) (revert func()) {
 	}
 }
 
-// One node has had --join all along, which is no consent to give its snapshot up.
+// recoverAt lets a node go on with a data directory that the cluster refuses.
+func recoverAt(t *testing.T, n *harness.Node) {
+	t.Helper()
+	eventually(t, "the recovery succeeds", func() bool {
+		_, code := execute(t, "cluster", "recover", "--execute", "--peer", peerAddress(n))
+		return code == 0
+	})
+}
+
+// One node has had --join all along, and the others get it later. Neither gives a snapshot up.
 func TestSnapshotsAreRevertedInTurn(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3)
@@ -73,6 +82,9 @@ func TestSnapshotsAreRevertedInTurn(t *testing.T) {
 	must(t, c.Start(within(t)))
 	produce(t, client(t, c), "scans", "undone")
 	awaitHealth(t, c)
+	for _, n := range c.Nodes[1:] {
+		n.Argv = append(n.Argv, "--join", peerAddress(first))
+	}
 	for i, revert := range reverts {
 		if revert(); i < 2 {
 			awaitRefusal(t, c.Nodes[i], "older than the cluster remembers it")

@@ -20,6 +20,7 @@ type Config struct {
 	Incarnation uint64 // of this process
 	NewID       ID     // for a directory that has none yet; random and odd
 	Store       Store
+	Folders     [folders]Folder
 	HasPeers    bool
 	// Cluster returns the id of the node's cluster, or "". LearnsCluster says that it will have one.
 	Cluster       func() string
@@ -42,6 +43,7 @@ type Keeper struct {
 	roster     *rosterStore
 	stamps     stampStore
 	objections objections
+	folders    [folders]stampedFolder
 }
 
 // Open reads the roster and the stamps. The directory may be refused already, which it does not report.
@@ -49,6 +51,9 @@ func Open(c Config) (k *Keeper, err error) {
 	k = &Keeper{Config: c}
 	self := func() Node { return Node{k.Cluster(), k.Node} }
 	if k.roster, err = openRosterStore(self, c.Store, c.NewID, k.weighObjections); err != nil {
+		return nil, err
+	}
+	if err := k.openFolders(); err != nil {
 		return nil, err
 	}
 	o := &k.objections

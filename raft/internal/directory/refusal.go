@@ -157,6 +157,9 @@ func (k *Keeper) updateRefusal() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var verdict *Refusal
+	if err := k.checkFolders(); err != nil {
+		verdict = &Refusal{err: err, By: -1}
+	}
 	if err := k.roster.checkSelf(); err != nil { // it was overtaken while it joined
 		verdict = &Refusal{err: err, Forked: true, By: -1}
 	}

@@ -63,12 +63,13 @@ func (k *Keeper) NoteWrite() {
 func (k *Keeper) Run(ctx context.Context) {
 	ticker := time.NewTicker(StampInterval)
 	defer ticker.Stop()
-	for ctx.Err() == nil {
+	for last := false; !last; {
 		select {
 		case <-ticker.C:
 		case <-k.stamps.urgent:
 		case <-ctx.Done():
 		}
+		last = ctx.Err() != nil
 		k.dropStrangers()
 		k.saveStamps()
 	}
@@ -77,14 +78,14 @@ func (k *Keeper) Run(ctx context.Context) {
 // saveStamps raises the own stamp if that is due, and stores all changes. The stamp rises only after a
 // peer has accepted the last one, so a node that is alone cannot count past the evidence against it.
 func (k *Keeper) saveStamps() {
-	s := &k.stamps
+	s, folders := &k.stamps, k.raiseFolders()
 	s.mu.Lock()
 	next := stamps{s.own, s.known}
 	raises := s.accepted && k.Refused() == nil && (s.wrote.Swap(false) || !s.own.confirmed())
 	if raises {
 		next.own.count++
 	}
-	if !raises && !s.unsaved {
+	if !raises && !s.unsaved && len(folders) == 0 {
 		s.mu.Unlock()
 		return
 	}
@@ -92,6 +93,7 @@ func (k *Keeper) saveStamps() {
 	s.unsaved = false
 	s.mu.Unlock()
 
+	maps.Copy(encoded, folders)
 	err := k.Store.Write(encoded)
 	s.mu.Lock()
 	defer s.mu.Unlock()

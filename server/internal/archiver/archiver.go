@@ -57,6 +57,8 @@ type Cluster struct {
 	Metadata *raft.Group
 	Peers    *peer.Peers
 	Nodes    *nodes.Table
+	// MayDelete allows the deletion of objects by their age. It may be nil.
+	MayDelete timers.Agreement
 	// Registered waits until the node has the cluster's present metadata.
 	Registered func(context.Context) error
 	// RaiseFeature switches cluster.FeatureArchive on.

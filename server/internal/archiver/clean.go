@@ -36,7 +36,7 @@ type cleaner struct {
 func (a *Archiver) clean(ctx context.Context, w *workers) {
 	c := cleaner{Archiver: a, workers: w}
 	timers.Every(ctx, cleanCheck, func() {
-		if !w.Nodes.ClockAgreed(time.Now()) {
+		if !w.MayDelete.Holds(time.Now()) {
 			return
 		}
 		c.markTopics(ctx)

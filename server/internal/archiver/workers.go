@@ -31,7 +31,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 		Store: a.leased, Led: a.led(), Pace: a.pace, Health: a.health, Logger: a.Logger,
 		Backup: s.Backup, Keep: a.keep,
 		DeleteDelay: func() time.Duration { return a.Resolver.ArchiveDeleteDelay(a.Machine.Image()) },
-		Freezes:     a.freezes, Idle: a.idle.Load, ClockAgreed: c.Nodes.ClockAgreed,
+		Freezes:     a.freezes, Idle: a.idle.Load, ClockAgreed: c.MayDelete,
 		Suspect:  func(upTo int64) { w.backup.Suspect(upTo) },
 		Timeline: claimed.Timeline(), KeepUntil: time.UnixMilli(claimed.Promotion.KeepUntil),
 	})

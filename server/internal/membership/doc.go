@@ -5,8 +5,8 @@
 //   - CheckEmpty and then OpenNode, before anything else uses the data directory. The Node knows this
 //     broker's cluster (identity.go), and finds the other brokers for raft.Host (dial.go, addresses.go).
 //   - Members.mayRejoin and Members.orderRejoin, when the cluster refuses the directory (rejoin.go).
-//   - Members.Run, which asks to join (join.go), adds brokers to the metadata group
-//     (metadata_members.go), and moves the replicas of partitions (reassign.go).
+//   - Members.Run, which waits for the other founders (founding.go), asks to join (join.go), adds brokers
+//     to the metadata group (metadata_members.go), and moves the replicas of partitions (reassign.go).
 //   - Members.LeadershipChanged, when a local replica has another leader.
 //   - Members.WatchCluster and Members.AwaitOwnCluster, which keep a node with the data of another
 //     cluster away from clients (foreign_data.go).

@@ -17,7 +17,7 @@ import (
 //
 // It returns an error if the cluster knows the node, and the settings do not ask to join. The volume may only
 // be missing, and the admission of an empty directory would shut the real one out. Brokers that do not answer
-// are ignored: they refuse the directory later.
+// are ignored: the node waits for them later (founding.go).
 //
 // A node that was added to the peers of a running cluster joins it. As a founder, it could begin a second
 // cluster with other added nodes.

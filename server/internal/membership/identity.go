@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,6 +34,10 @@ type identity struct {
 	// metadata yet. The cluster may know the node from before its disk was lost, so all its
 	// replicas have to join their groups anew.
 	Joining bool `json:"joining,omitempty"`
+	// Founding is a random token while a new directory waits for the other founders. Afterwards Founders has
+	// their tokens. See founding.go.
+	Founding string `json:"founding,omitempty"`
+	Founders tokens `json:"founders,omitempty"`
 	// Unasked says that release 0.5 has begun to join without the operator's consent.
 	Unasked bool `json:"unasked,omitempty"`
 	// Rejoin is set from the operator's consent to give a refused directory up until it is a joiner's.
@@ -60,8 +65,9 @@ const (
 )
 
 // assignDataDir assigns a new data directory to this node. It returns an error if the directory
-// belongs to another node or is incomplete. joins says whether this node joins an existing cluster.
-func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool) (identity, error) {
+// belongs to another node or is incomplete. joins says whether this node joins an existing cluster,
+// and hasPeers whether it would found one together with other nodes.
+func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins, hasPeers bool) (identity, error) {
 	var id identity
 	if err := checkRestored(fs, dir); err != nil {
 		return id, err
@@ -78,6 +84,9 @@ func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins bool) (identit
 		}
 		joins = joins && !hasMetadata // directories of early versions have data but no identity
 		id = identity{Version: identityVersion, NodeID: node, Joining: joins}
+		if hasPeers && !joins && !hasMetadata {
+			id.Founding = rand.Text()
+		}
 		return id, writeIdentity(fs, dir, id)
 	}
 	if err != nil {

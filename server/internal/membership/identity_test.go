@@ -24,7 +24,7 @@ func TestUnreadableIdentityIsRefused(t *testing.T) {
 		if _, err := f.WriteAt([]byte(content), 0); err != nil {
 			t.Fatal(err)
 		}
-		_, err = assignDataDir(fs, "data", 1, false)
+		_, err = assignDataDir(fs, "data", 1, false, false)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "%!") {
 			t.Errorf("%q: %v, want one that says %q", content, err, want)
 		}

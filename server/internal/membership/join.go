@@ -62,6 +62,12 @@ type joinAnswer struct {
 	Newcomer bool `json:"newcomer,omitempty"`
 	// NeedsRestore says that the broker has partitions that only its part of a restore can bring back.
 	NeedsRestore bool `json:"needs_restore,omitempty"`
+	// Empty is the token of the broker's data directory while that waits for its founders. Founders has their
+	// tokens afterwards. Both are only sent in answer to Ask.
+	Empty    string `json:"empty,omitempty"`
+	Founders tokens `json:"founders,omitempty"`
+	// Unheard says that the broker hears no process of the caller's node. It is only sent in answer to Ask.
+	Unheard bool `json:"unheard,omitempty"`
 	answer05
 }
 
@@ -92,14 +98,15 @@ type joins struct {
 	address string   // of this broker's peer listener
 	seeds   []string // brokers to ask
 	// timeout is how long there must be no leader before run asks. 0: it asks at once.
-	timeout time.Duration
-	host    *raft.Host
-	peers   *peer.Peers
-	dialer  peer.Dialer
-	image   func() *cluster.Image
-	cluster func() string      // id of this broker's cluster; empty if unknown
-	leader  func() raft.NodeID // of the metadata group
-	members func() []raft.Member
+	timeout  time.Duration
+	host     *raft.Host
+	peers    *peer.Peers
+	dialer   peer.Dialer
+	image    func() *cluster.Image
+	cluster  func() string      // id of this broker's cluster; empty if unknown
+	leader   func() raft.NodeID // of the metadata group
+	members  func() []raft.Member
+	founding *founding
 	// fromBackup says that a restore has made this node, and so its cluster.
 	fromBackup bool
 	advice     string // for the log, while no broker accepts; may be empty
@@ -123,6 +130,8 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		answer.Newcomer = answer.Led && j.isNewcomer(r.Node)
 		// The image of a starting node may still be empty.
 		answer.Registered = answer.Registered || awaited || j.lastSaved().Peers[r.Node] != ""
+		answer.Unheard = !j.host.Alive(r.Node)
+		j.founding.answer(r.Node, &answer)
 		return answer, nil
 	case r.Unasked:
 		return answer, nil

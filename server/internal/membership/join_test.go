@@ -37,7 +37,8 @@ func TestJoinIsRefused(t *testing.T) {
 	j := &joins{
 		node: 1, address: "one:1", host: host, image: func() *cluster.Image { return image }, leader: func() raft.NodeID { return 1 },
 		cluster: func() string { return image.ClusterID }, logger: slog.New(slog.DiscardHandler), addressBook: newAddressBook(),
-		members: func() []raft.Member { return []raft.Member{{Node: 1}, {Node: 3}, {Node: 5}} },
+		members:  func() []raft.Member { return []raft.Member{{Node: 1}, {Node: 3}, {Node: 5}} },
+		founding: &founding{},
 	}
 	j.peers = peer.New(host, j.logger)
 	peer.Handle(j.peers, joinService, j.serve)
@@ -136,7 +137,7 @@ func TestJoinerMayAskAgain(t *testing.T) {
 	}
 	defer host.Close()
 	j := &joins{
-		node: 1, addressBook: newAddressBook(),
+		node: 1, addressBook: newAddressBook(), founding: &founding{},
 		host:   host, // says that node 3 is alive
 		image:  func() *cluster.Image { return imageOf(5, "one:1", "two:1", "old:1") },
 		leader: func() raft.NodeID { return 1 },

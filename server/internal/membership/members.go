@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"reflect"
 	"sync"
 	"sync/atomic"
 
@@ -66,6 +67,7 @@ func New(c Config) *Members {
 		cluster:     n.ClusterID,
 		leader:      func() raft.NodeID { return c.Metadata.Leadership().Leader },
 		members:     c.Metadata.Members,
+		founding:    &n.founding,
 		logger:      n.logger,
 	}
 	if n.SkippedRestore() {
@@ -104,7 +106,11 @@ func New(c Config) *Members {
 // Run does the background work until ctx ends.
 func (m *Members) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	wg.Go(func() { m.joins.run(ctx, func() bool { return m.serving() && !m.metadata.Joining() }) })
+	wg.Go(func() {
+		if m.awaitFounders(ctx); ctx.Err() == nil {
+			m.joins.run(ctx, func() bool { return m.serving() && !m.metadata.Joining() })
+		}
+	})
 	wg.Go(func() { m.node.keepAddresses(ctx, m.watch) })
 	wg.Go(func() { m.voters.run(ctx) })
 	wg.Go(func() { m.reassigner.run(ctx) })
@@ -124,10 +130,11 @@ func (m *Members) LeadershipChanged(id raft.GroupID, l raft.Leadership) {
 func (m *Members) FinishJoining() error {
 	n := m.node
 	joined := identity{Version: identityVersion, NodeID: n.id, ClusterID: n.ClusterID(), LastStart: withoutJoin}
+	joined.Founders = n.founding.storedFounders()
 	if n.settings.Join != "" {
 		joined.LastStart = withJoin
 	}
-	if err := m.replicas.EndRejoining(); err != nil || joined == n.identity {
+	if err := m.replicas.EndRejoining(); err != nil || reflect.DeepEqual(joined, n.identity) {
 		return err
 	}
 	return writeIdentity(n.fs, n.settings.DataDir, joined)

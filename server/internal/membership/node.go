@@ -36,6 +36,7 @@ type Node struct {
 	identity identity // as the data directory had it at the start
 	book     *addressBook
 	names    *names
+	founding founding
 }
 
 // OpenNode assigns a new data directory to this broker. It returns an error if the directory
@@ -52,7 +53,10 @@ func OpenNode(c NodeConfig) (*Node, error) {
 		names:    newNames(c.Logger),
 	}
 	var err error
-	n.identity, err = assignDataDir(c.FS, c.Settings.DataDir, n.id, c.Joins)
+	n.identity, err = assignDataDir(c.FS, c.Settings.DataDir, n.id, c.Joins, len(n.otherPeers()) > 0)
+	if err == nil && n.identity.Founding != "" {
+		err = n.resumeFounding(c.Joins)
+	}
 	if err == nil && n.identity.Rejoin != nil {
 		if err = n.rejoin(); err != nil {
 			err = fmt.Errorf("prepare data directory %s to join again: %w", c.Settings.DataDir, err)
@@ -69,7 +73,23 @@ func OpenNode(c NodeConfig) (*Node, error) {
 			c.Settings.DataDir, n.emptyRemedies())
 	}
 	n.loadAddresses()
+	n.founding.token, n.founding.founders = n.identity.Founding, n.identity.Founders
+	n.founding.called = make(chan struct{}, 1)
 	return n, nil
+}
+
+// resumeFounding looks at a directory that has waited for its founders. It is as good as empty, so it may
+// still join. But release 0.6 does not wait, and may have used it.
+func (n *Node) resumeFounding(joins bool) error {
+	switch used, err := n.Used(); {
+	case err != nil:
+		return err
+	case used:
+		n.identity.Founding = ""
+	case joins:
+		n.identity.Rejoin = &rejoinOrder{DropMetadata: true}
+	}
+	return nil
 }
 
 func (n *Node) placement() placement { return placement{node: n.id, address: n.settings.PeerAddress()} }

@@ -32,6 +32,10 @@ func (m *Members) WatchDirectory(ctx context.Context, disconnect func()) *raft.D
 			m.node.logger.Error(message, "reason", reason)
 		}
 	}
+	ask := func() map[string]joinAnswer {
+		answers, _ := askAbout(ctx, m.node.Dialer, m.node.placement(), m.node.knownOthers())
+		return answers
+	}
 	for refused, ordered := false, false; ; {
 		select {
 		case <-ctx.Done():
@@ -46,7 +50,8 @@ func (m *Members) WatchDirectory(ctx context.Context, disconnect func()) *raft.D
 		}
 		refusal, directory := m.host.Refusal(), m.host.Directory()
 		switch {
-		case refusal != nil && directory.Refused && (ordered || m.mayRejoin(refusal, directory)):
+		case refusal != nil && directory.Refused && (ordered || m.mayRejoin(refusal, directory, ask)),
+			m.node.founding.mustJoin():
 			return &directory
 		case refusal != nil:
 			warn("the cluster refuses the data directory", m.RefusalAdvice(true))
@@ -91,15 +96,14 @@ func (m *Members) RefusalAdvice(trusted bool) string {
 	if d.Objector != raft.NoNode {
 		objector = fmt.Sprint("node ", d.Objector)
 	}
-	if m.node.joinWouldConsent(refusal, d) {
-		goOn += ", or start the node with --join"
-	}
 	problem := fmt.Sprintf("%v, so %s refuses %s.", refusal, objector, dir)
 	switch {
 	case m.node.ClusterID() == "":
 		return fmt.Sprintf("node %d has started on an empty data directory, but is a member of a cluster, so %s "+
 			"refuses %s. If its volume is missing, mount it. If its data is lost, start it with --join",
 			m.node.id, objector, dir)
+	case len(m.host.OlderFolders()) > 0:
+		return fmt.Sprintf("%v. Put the latest folder back. To go on with this one, %s", refusal, goOn)
 	case d.Lost:
 		return problem + " If that recovery was a rehearsal on a copy, stop the copy, and restart this node if it " +
 			"still waits. Otherwise move this directory away, and start the node with --join"

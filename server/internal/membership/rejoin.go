@@ -20,32 +20,33 @@ type rejoinOrder struct {
 	DropMetadata bool `json:"drop_metadata,omitempty"`
 }
 
-// mayRejoin reports whether the settings consent to giving up the data directory after a refusal.
+// mayRejoin reports whether the node gives its refused data directory up without `balsa cluster recover`.
 //
-// A --join that the node has had all along is no consent: it was not given with this refusal in mind. Nodes
-// that were added to a cluster often keep that setting, and their snapshots may be reverted in turn.
-//
-// Nor does --join give up a directory that has gone on separately, or that a recovery has named as lost. It may have
-// the only copy of some records, so the operator must see the plan of a recovery, or move it away.
-func (m *Members) mayRejoin(refusal error, d raft.Directory) bool {
+// --join gives up no older copy: the snapshots of the other nodes may be reverted next. But a node that keeps
+// --join in its settings is replaced whenever it starts without its volume. The same setting undoes that, if
+// ask shows that the replacement has ended.
+func (m *Members) mayRejoin(refusal error, d raft.Directory, ask func() map[string]joinAnswer) bool {
 	n := m.node
 	joins := n.settings.Join != ""
 	if n.ClusterID() == "" { // it was empty, and no peer answered CheckEmpty
 		return joins || n.settings.JoinIfEmpty
 	}
-	return joins && n.joinWouldConsent(refusal, d)
+	return joins && n.identity.LastStart == withJoin && errors.Is(refusal, raft.ErrReplaced) && !d.Lost &&
+		n.isVacant(ask())
 }
 
-// joinWouldConsent reports whether a start with --join would give up the refused directory.
-func (n *Node) joinWouldConsent(refusal error, d raft.Directory) bool {
-	forgot := errors.Is(refusal, raft.ErrForgot)
-	switch {
-	case d.Lost, forgot && d.Forked:
-		return false
-	case n.identity.LastStart == "":
-		return forgot && len(n.settings.Peers) > 0
+// isVacant reports whether the cluster has a majority without this node, hears no other process of it, and
+// expects it at its present address. A replacement on another machine may only be restarting.
+func (n *Node) isVacant(answers map[string]joinAnswer) (vacant bool) {
+	for _, a := range answers {
+		if a.ClusterID != n.ClusterID() || !a.Led {
+			continue
+		}
+		if vacant = a.Unheard && a.Peers[n.id] == n.settings.PeerAddress(); !vacant {
+			return false
+		}
 	}
-	return n.identity.LastStart == withoutJoin
+	return vacant
 }
 
 // orderRejoin makes the node's next start that of a joiner. The node must have stopped serving. forked is
@@ -55,6 +56,9 @@ func (m *Members) orderRejoin(forked bool) error {
 	id := n.identity
 	if m.serving() {
 		id.ClusterID = n.ClusterID()
+	}
+	if !n.Founding() {
+		id.Founding, id.Founders = "", n.founding.storedFounders()
 	}
 	id.Rejoin = &rejoinOrder{DropMetadata: forked || id.ClusterID == "" || len(m.metadata.Voters()) == 1}
 	return writeIdentity(n.fs, n.settings.DataDir, id)
@@ -78,6 +82,6 @@ func (n *Node) rejoin() error {
 	if err := n.fs.RemoveAll(filepath.Join(dir, lease.RecordFile)); err != nil { // it would fence the node
 		return err
 	}
-	n.identity.Rejoin, n.identity.Joining, n.identity.Unasked = nil, true, false
+	n.identity.Rejoin, n.identity.Joining, n.identity.Unasked, n.identity.Founding = nil, true, false, ""
 	return writeIdentity(n.fs, dir, n.identity)
 }

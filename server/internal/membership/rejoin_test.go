@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"errors"
 	"testing"
 
 	"balsa/raft"
@@ -9,33 +8,39 @@ import (
 	"balsa/server/config"
 )
 
-func TestOnlyANewJoinGivesADirectoryUp(t *testing.T) {
-	peers := []config.Peer{{ID: 1}, {ID: 2}}
+func TestSettingsGiveUpOnlyAnEmptyOrDisplacedDirectory(t *testing.T) {
 	used := func(lastStart string) identity { return identity{ClusterID: "c", LastStart: lastStart} }
+	join := config.Config{NodeID: 2, Join: "a:1", Peers: []config.Peer{{ID: 2, Address: "own:1"}}}
+	pod := config.Config{JoinIfEmpty: true}
+	vacant := joinAnswer{ClusterID: "c", Led: true, Unheard: true, Peers: map[raft.NodeID]string{2: "own:1"}}
+	heard, moved, leaderless := vacant, vacant, vacant
+	heard.Unheard, moved.Peers, leaderless.Led = false, map[raft.NodeID]string{2: "other:1"}, false
 	for name, c := range map[string]struct {
 		id       identity
 		settings config.Config
 		refusal  error
+		answer   joinAnswer
 		want     bool
 	}{
-		"no consent":           {used(withoutJoin), config.Config{Peers: peers}, raft.ErrForgot, false},
-		"new --join":           {used(withoutJoin), config.Config{Join: "a:1"}, raft.ErrForgot, true},
-		"replaced, new --join": {used(withoutJoin), config.Config{Join: "a:1"}, raft.ErrReplaced, true},
-		"--join all along":     {used(withJoin), config.Config{Join: "a:1", Peers: peers}, raft.ErrForgot, false},
-		"snapshot in a pod":    {used(withoutJoin), config.Config{JoinIfEmpty: true}, raft.ErrForgot, false},
-		"empty":                {identity{}, config.Config{Peers: peers}, raft.ErrForgot, false},
-		"empty in a pod":       {identity{}, config.Config{JoinIfEmpty: true}, raft.ErrForgot, true},
-		"0.5, a founder":       {used(""), config.Config{Join: "a:1", Peers: peers}, raft.ErrForgot, true},
-		"0.5, added later":     {used(""), config.Config{Join: "a:1"}, raft.ErrForgot, false},
-		"0.5, replaced":        {used(""), config.Config{Join: "a:1", Peers: peers}, raft.ErrReplaced, false},
+		"snapshot, new --join":       {used(withoutJoin), join, raft.ErrForgot, vacant, false},
+		"snapshot, --join all along": {used(withJoin), join, raft.ErrForgot, vacant, false},
+		"snapshot of 0.5":            {used(""), join, raft.ErrForgot, vacant, false},
+		"snapshot in a pod":          {used(withoutJoin), pod, raft.ErrForgot, vacant, false},
+		"replaced, new --join":       {used(withoutJoin), join, raft.ErrReplaced, vacant, false},
+		"replaced, --join all along": {used(withJoin), join, raft.ErrReplaced, vacant, true},
+		"the replacement runs":       {used(withJoin), join, raft.ErrReplaced, heard, false},
+		"it has another address":     {used(withJoin), join, raft.ErrReplaced, moved, false},
+		"no majority":                {used(withJoin), join, raft.ErrReplaced, leaderless, false},
+		"empty":                      {identity{}, config.Config{}, raft.ErrForgot, vacant, false},
+		"empty in a pod":             {identity{}, pod, raft.ErrForgot, vacant, true},
 	} {
-		m := &Members{node: &Node{identity: c.id, settings: &c.settings, image: cluster.NewImage}}
-		if got := m.mayRejoin(c.refusal, raft.Directory{}); got != c.want {
+		m := &Members{node: &Node{id: 2, identity: c.id, settings: &c.settings, image: cluster.NewImage}}
+		ask := func() map[string]joinAnswer { return map[string]joinAnswer{"a:1": c.answer} }
+		if got := m.mayRejoin(c.refusal, raft.Directory{}, ask); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
-		apart := raft.Directory{Forked: true, Lost: errors.Is(c.refusal, raft.ErrReplaced)}
-		if c.id.ClusterID != "" && m.mayRejoin(c.refusal, apart) {
-			t.Errorf("%s: a directory that may have records of its own is given up", name)
+		if c.id.ClusterID != "" && m.mayRejoin(c.refusal, raft.Directory{Lost: true}, ask) {
+			t.Errorf("%s: a directory that a recovery has named as lost is given up", name)
 		}
 	}
 }

@@ -21,7 +21,7 @@ spec:
     start: {{ $set.first }}
   {{- end }}
   serviceName: {{ $.Release.Name }}-nodes
-  # A node is ready only when a majority runs, so none may wait for the one before it.
+  # A new cluster begins only when all nodes run, so none may wait for the one before it.
   podManagementPolicy: Parallel
   # Each set restarts one pod at a time, but two sets would restart two. So an upgrade holds one set back.
   updateStrategy:

@@ -13,8 +13,7 @@ import (
 func (w *World) keepOldMachine(n *node) {
 	old := w.newNode(n.id)
 	old.name, old.disk, old.machine.ended = fmt.Sprint("old", n.id), n.copyDisk("old"), old.endedAsReplaced
-	old.joins.Store(n.joins.Load())
-	n.replaced.Store(old)
+	n.replaced.Store(old) // without --join, with which it would take the place of its replacement back
 }
 
 // copyDisk returns a copy of a node's disk, which must not change meanwhile.
@@ -40,7 +39,7 @@ func (n *node) comeBack(s plan.Step) (consent func()) {
 	n.waits.Store(true)
 	return func() {
 		defer n.waits.Store(false)
-		if time.Sleep(plan.ConsentDelay); fromImage && (n.joins.Load() || s.Seed%2 == 0) {
+		if time.Sleep(plan.ConsentDelay); fromImage {
 			n.world.recoverRefused(n)
 			return
 		}
