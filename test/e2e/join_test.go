@@ -96,7 +96,7 @@ func metadataVoters(t *testing.T, cl *kgo.Client) []int32 {
 	return voters
 }
 
-// TestLostDataDirectory replaces a disk as the manual says. TestNodeThatForgotWaitsForJoin leaves out --join.
+// TestLostDataDirectory replaces a disk as the manual says. TestNodeThatForgotWaitsForItsOperator leaves out --join.
 func TestLostDataDirectory(t *testing.T) {
 	t.Parallel()
 	c := start(t, 3)

@@ -59,7 +59,7 @@ func takeImage(t *testing.T, c *harness.Cluster, n *harness.Node) (rollBack func
 }
 
 // Only nodes 2 and 3 have the second record. Node 3 forgets it, and meets node 1, which has restarted.
-func TestNodeThatForgotWaitsForJoin(t *testing.T) {
+func TestNodeThatForgotWaitsForItsOperator(t *testing.T) {
 	t.Parallel()
 	for _, disk := range []string{"rolled back", "empty"} {
 		t.Run(disk, func(t *testing.T) {
@@ -72,16 +72,17 @@ func TestNodeThatForgotWaitsForJoin(t *testing.T) {
 			must(t, behind.Stop(waitTimeout))
 			produce(t, client(t, c), "scans", "b")
 			must(t, c.Close())
-			if rollBack(); disk == "empty" {
+			empty := disk == "empty"
+			if rollBack(); empty {
 				must(t, os.RemoveAll(n.DataDir))
 			}
 			must(t, n.Start())
 			eventually(t, "the node says why it waits", func() bool {
 				_, out, _ := command(t, c, "doctor", "--timeout", "5s")
-				return strings.Contains(out, "waits for a majority")
+				return strings.Contains(out, "waits for a majority") || empty && strings.Contains(out, "waits for node")
 			})
 			must(t, behind.Start())
-			if disk == "empty" {
+			if empty {
 				awaitRefusal(t, n, "--join")
 				must(t, errors.Join(other.Start(), n.Stop(waitTimeout)))
 				n.Argv = append(n.Argv, "--join", peerAddress(other))

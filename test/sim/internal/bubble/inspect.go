@@ -55,6 +55,9 @@ func (w *World) orphan(image *cluster.Image) string {
 	for _, n := range w.memberNodes() {
 		dirs, _ := n.disk.Files().ReadDir(partition.LogsDir)
 		for _, dir := range dirs {
+			if dir == raft.StampFile {
+				continue
+			}
 			id, _ := raft.ParseGroupID(dir)
 			if t := image.Topics[id.Topic]; t == nil || !slices.Contains(t.Partitions[id.Partition].Replicas, raft.NodeID(n.id)) {
 				return fmt.Sprintf("node %d keeps the log %s, which is not assigned to it", n.id, dir)
