@@ -24,8 +24,12 @@ import (
 // remains is the store of a cluster that was lost.
 type remains struct {
 	check.Loss
-	bucket *bucket.Bucket
+	bucket   *bucket.Bucket
+	wentBack bool // the restore has taken an earlier point, and Safe allows for that
 }
+
+// wholeTransactionsLag is how much more than plan.BackupLag a restore may lose to keep transactions whole.
+const wholeTransactionsLag = 5 * time.Second
 
 // planLoss copies the store at the time at which the plan loses the cluster. The copy equals the
 // store of a cluster that is destroyed then. The cluster itself runs on, so all its other checks
@@ -41,7 +45,7 @@ func (w *World) planLoss() (lose func() *remains) {
 		w.whileStill(func() {
 			copied, err := w.archive.bucket.Copy(context.Background())
 			w.must(err)
-			r = &remains{w.LossNow(), copied}
+			r = &remains{Loss: w.LossNow(), bucket: copied}
 		})
 		w.Note("the store is copied for the restore: %+v", r.Loss)
 		return r
@@ -97,7 +101,8 @@ func (w *World) restoreTopic(ctx context.Context) bool {
 func (w *World) restoreCluster(ctx context.Context, from *remains) {
 	switch now := w.Env.History.Now(); {
 	case from == nil:
-		from = &remains{check.Loss{At: now, Safe: now, Even: true, Deleted: w.deletedTopic()}, w.archive.bucket}
+		loss := check.Loss{At: now, Safe: now, Even: true, Deleted: w.deletedTopic()}
+		from = &remains{Loss: loss, bucket: w.archive.bucket}
 		w.Cover("archive", string(plan.RestoredStopped))
 	case from.Even:
 		w.Cover("archive", string(plan.RestoredHealthy))
@@ -141,7 +146,7 @@ func (n *node) restore(ctx context.Context, source *store.Opened, from *remains)
 	q := &backup.Request{Source: source, At: backup.Latest, DropExpired: true}
 	p, _, err := server.RestoreOn(ctx, on, n.config(mount.Dir), q)
 	isOther := func(loss error) bool { return !lacksNewTopic.MatchString(loss.Error()) }
-	if errors.Is(err, backup.ErrIncomplete) && !from.Even && !slices.ContainsFunc(p.Losses, isOther) {
+	if errors.Is(err, backup.ErrIncomplete) && !from.Even && (p == nil || !slices.ContainsFunc(p.Losses, isOther)) {
 		q.Partial = true
 		if p, _, err = server.RestoreOn(ctx, on, n.config(mount.Dir), q); err == nil && slices.ContainsFunc(p.Losses, isOther) {
 			err = errors.Join(p.Losses...)
@@ -150,8 +155,8 @@ func (n *node) restore(ctx context.Context, source *store.Opened, from *remains)
 	if err != nil {
 		return err
 	}
-	if p.Asked > p.Point { // whole transactions cost the records since the last confirmed point
-		from.Safe = min(from.Safe, from.At-plan.BackupLag-time.Duration(p.Asked-p.Point)*time.Millisecond)
+	if p.Asked > p.Point && from.Safe < from.At && !from.wentBack {
+		from.Safe, from.wentBack = from.Safe-wholeTransactionsLag, true
 	}
 	w.Note("node %d is restored as of %s; it is %s", n.id, backup.FormatTime(p.Point), backup.FormatTime(time.Now().UnixMilli()))
 	if mount.OpenFiles() > 0 {
