@@ -22,8 +22,8 @@ const (
 
 // differences are the exchanges to which balsa's answer differs from Kafka's.
 func differences() map[string]difference {
-	const featureLines = `"(archive|eligible\.leader\.replicas|kraft|metadata|mirror|queue|registry|security|share)` +
-		`\.version"`
+	const featureLines = `"(archive|balsa|eligible\.leader\.replicas|kraft|metadata|mirror|queue|registry|security|` +
+		`share)\.version"`
 	d := map[string]difference{
 		"ApiVersions v0: ApiVersions":                              {apiWhy, apiLines},
 		"ApiVersions v1: ApiVersions":                              {apiWhy, apiLines},

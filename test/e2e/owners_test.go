@@ -114,7 +114,7 @@ func TestDeadLettersWaitForTheirOwner(t *testing.T) {
 	g.admin("acl add --user team --allow write --topic shared")
 	g.shows("queue peek shared", "second")
 	deleted := g.admin("queue delete a-jobs --dead-letters --yes")
-	if !strings.HasSuffix(deleted, "\ndeleted queue a-jobs\nits dead letters stay in shared\n") {
+	if !strings.HasSuffix(deleted, "deleted queue a-jobs\nits dead letters stay in shared\n") {
 		t.Errorf("the deletion says\n%s", deleted)
 	}
 }

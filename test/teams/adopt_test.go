@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/amqp"
 	"balsa/internal/client/operator"
 	"balsa/internal/rules/owned"
 	"balsa/internal/rules/routing"

@@ -48,21 +48,27 @@ func (g *Registry) dependents(r, after *Rule, also func(*owned.Thing) bool) (fou
 		if q := r.image.Routing.Queue(t.Topic); q != nil && q.Exclusive != (routing.Holder{}) {
 			continue
 		}
-		if (t.Dormant == "" && later[i].Dormant != "" || also(&t)) && !g.isGone(&t) {
+		if (t.Dormant == "" && later[i].Dormant != "" || also(&t)) && !g.isGone(r, &t) {
 			found = append(found, t)
 		}
 	}
 	return found
 }
 
-// isGone says whether a hold has ended, although no sweep has removed its owner yet. Only the coordinator
-// of its group can tell.
-func (g *Registry) isGone(t *owned.Thing) bool {
-	if t.Kind != owned.Hold {
-		return false
+// isGone says whether a thing belongs to a deleted group. The group's dead-letter topic stays among its
+// configs, and the owner of its hold stays until a sweep. Before that, only its coordinator can tell.
+func (g *Registry) isGone(r *Rule, t *owned.Thing) bool {
+	held := func(topic string) bool {
+		exists, err := g.config.Groups.Holds(t.Group, topic)
+		return r.image.TopicsByName[topic] != nil && (exists || err != nil)
 	}
-	exists, err := g.config.Groups.Holds(t.Group, t.Topic)
-	return !exists && err == nil
+	switch t.Kind {
+	case owned.Hold:
+		return !held(t.Topic)
+	case owned.DeadLetters:
+		return !r.isQueue(t.Group) && !slices.ContainsFunc(r.heldTopics(t.Group), held)
+	}
+	return false
 }
 
 func listThings(things owned.Things) string {

@@ -29,6 +29,12 @@ func TestWhoIsNeeded(t *testing.T) {
 	f.revoke("ada", "pay", read)
 	f.want("the last worker", needed("worker"), true)
 
+	f.allow("router", "pay", read)
+	f.allow("router", "dead", write, create)
+	f.want("a route", f.route("router", "g", "dead"), "ok")
+	f.want("its owner", needed("router"), true)
+
 	delete(f.held, hold{"g", "pay"})
 	f.want("the owner of a deleted group", needed("ada"), false)
+	f.want("the owner of its route", needed("router"), false)
 }

@@ -1,0 +1,17 @@
+package operator
+
+import (
+	"testing"
+
+	"balsa/server/acl"
+)
+
+// The cluster has no client, so a request would panic.
+func TestNoACLIsAddedBesideADenialWithoutEffect(t *testing.T) {
+	right := acl.Binding{Type: 2, Pattern: 3, Name: "*", Principal: "User:*", Host: "*", Operation: 3, Allow: true}
+	denial := right
+	denial.Principal, denial.Allow = "Group:interns", false
+	if added, err := new(Cluster).AddACLs(t.Context(), []acl.Binding{right, denial}); err == nil || added != nil {
+		t.Errorf("added %v: %v", added, err)
+	}
+}
