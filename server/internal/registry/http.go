@@ -28,7 +28,7 @@ type Port struct {
 	Sockets     []net.Listener // at least one
 	TLS         *tls.Config    // nil: connections are not encrypted
 	Connections int            // at once; one address may have half of them
-	// The other fields are those of admin.Gate.
+	// The other fields are those of admin.Gate. Lasts is nil if no client needs a login.
 	Identify        func(*http.Request) (_ access.Caller, status int, _ error)
 	Lasts           func(user string) context.Context
 	Open, Anonymous func(*http.Request) bool
@@ -130,7 +130,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) registering.Answ
 func (h *handler) identify(r *http.Request) (access.Caller, error) {
 	caller := access.Caller{Principal: acl.Anonymous, Host: "/" + httpserver.ClientHost(r), ClientID: "registry"}
 	header := r.Header.Get("Authorization")
-	if h.port.Open(r) || header == "" && h.port.Anonymous(r) {
+	if h.port.Lasts == nil || h.port.Open(r) || header == "" && h.port.Anonymous(r) {
 		return caller, nil
 	}
 	key := sha256.Sum256([]byte(h.salt + header))
