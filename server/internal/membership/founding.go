@@ -105,7 +105,7 @@ func (f *founding) mustJoin() bool {
 func (m *Members) awaitFounders(ctx context.Context) {
 	n, f := m.node, &m.node.founding
 	var lines throttle.LogLines[string]
-	for n.Founding() && ctx.Err() == nil {
+	for began := time.Now(); n.Founding() && ctx.Err() == nil; {
 		answers, _ := askAbout(ctx, n.Dialer, n.placement(), n.otherPeers())
 		r := n.judgeRound(n.identity.Founding, answers)
 		f.mu.Lock()
@@ -121,8 +121,11 @@ func (m *Members) awaitFounders(ctx context.Context) {
 			}
 			reason = err.Error()
 		}
-		if _, due := lines.Due(reason, time.Now(), foundingReminder); due && m.host.Refusal() == nil {
-			n.logger.Warn("the data directory is empty, and the node waits for its peers", "reason", reason)
+		// Nodes that start together need no warning, and a refused one has its own.
+		if time.Since(began) >= foundingInterval && m.host.Refusal() == nil {
+			if _, due := lines.Due(reason, time.Now(), foundingReminder); due {
+				n.logger.Warn("the data directory is empty, and the node waits for its peers", "reason", reason)
+			}
 		}
 		select {
 		case <-f.called:
