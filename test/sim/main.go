@@ -46,20 +46,20 @@ type session struct {
 }
 
 type flags struct {
-	seed, first      uint64
-	count            int
-	plan, undone     string
-	savePlan         bool
-	all, cases, race bool
-	archive, rules   bool
-	outages, distant bool
-	mistakes, mirror bool
-	real             string
-	rounds           int
-	lasts            time.Duration
-	scale            bool
-	nodes            string
-	replicas         int
+	seed, first             uint64
+	count                   int
+	plan, undone            string
+	savePlan                bool
+	all, cases, race        bool
+	archive, rules          bool
+	outages, distant        bool
+	mistakes, slips, mirror bool
+	real                    string
+	rounds                  int
+	lasts                   time.Duration
+	scale                   bool
+	nodes                   string
+	replicas                int
 }
 
 func main() {
@@ -82,6 +82,7 @@ func main() {
 	flag.BoolVar(&f.archive, "archive", false, "leave out the seeds whose plans have no archive")
 	flag.BoolVar(&f.outages, "outages", false, "leave out the seeds without a hung disk, a rollback or a recovery")
 	flag.BoolVar(&f.mistakes, "mistakes", false, "leave out the seeds in which no operator undoes a mistake")
+	flag.BoolVar(&f.slips, "slips", false, "leave out the seeds in which no operator forgets or mistypes settings")
 	flag.BoolVar(&f.mirror, "mirror", false, "give the plan of each seed a mirror")
 	flag.BoolVar(&f.distant, "distant", false, "leave out the seeds whose nodes are near each other")
 	flag.BoolVar(&f.rules, "rules", false, "leave out the seeds whose plans have no queue with limits, priorities or other rules")
@@ -172,10 +173,11 @@ func (s *session) plans(f flags) (iter.Seq[*plan.Plan], error) {
 	case f.seed == 0:
 		count := cmp.Or(f.count, 300)
 		fmt.Printf("%d seeds from %d on\n", count, f.first)
-		if f.archive || f.rules || f.outages || f.distant || f.mistakes {
+		if f.archive || f.rules || f.outages || f.distant || f.mistakes || f.slips {
 			unwanted := func(p *plan.Plan) bool {
 				return f.archive && p.Archive == nil || f.rules && !p.HasRules() || f.outages && !p.HasOutage() ||
-					f.distant && p.Settings.Distance == 0 || f.mistakes && !p.HasMistake()
+					f.distant && p.Settings.Distance == 0 || f.mistakes && !p.HasMistake() ||
+					f.slips && !p.HasSlips()
 			}
 			wanted := slices.DeleteFunc(slices.Collect(seeds(f.first, count, f)), unwanted)
 			return s.only(slices.Values(wanted)), nil

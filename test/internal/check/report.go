@@ -50,6 +50,7 @@ const (
 	FreedEarly      Kind = "freed while it was needed"
 	Unlike          Kind = "unlike one partition"
 	Denied          Kind = "denied although it exists"
+	Opened          Kind = "served against an ACL"
 	ClientError     Kind = "error of a client"
 )
 

@@ -93,6 +93,8 @@ func (w *World) inflictOnNode(s plan.Step, n *node, random *rand.Rand) healer {
 		return n.goAstray(s.Kind)
 	case plan.EmptyMetadata:
 		return n.emptyMetadata()
+	case plan.ForgottenSettings, plan.MistypedSettings, plan.InvalidSettings:
+		return n.slip(s.Kind)
 	case plan.TakeImage:
 		w.whileStill(func() { n.image.Store(n.copyDisk("image")) })
 		return then(true)

@@ -20,6 +20,7 @@ import (
 	"balsa/server/config"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/disk"
+	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )
 
@@ -39,6 +40,8 @@ type node struct {
 	astray, waits atomic.Bool
 	boots         atomic.Int32 // of the machine, after the first
 	serving       atomic.Pointer[broker]
+
+	slipped atomic.Pointer[plan.StepKind] // see slip; may be nil
 
 	replaced atomic.Pointer[node]      // the machine before the last lost disk; may be nil
 	image    atomic.Pointer[disk.Disk] // of plan.TakeImage; may be nil
@@ -103,6 +106,7 @@ func (n *node) config(dir string) config.Config {
 	if n.joins.Load() {
 		c.Join = strings.Join(others, ",")
 	}
+	n.applySlips(&c)
 	return c
 }
 
@@ -135,12 +139,16 @@ func (n *node) boot(in *instance) func(context.Context) {
 	}
 	logger := slog.New(newLogHandler(n, in))
 	return func(ctx context.Context) {
-		s, err := server.NewOn(on, n.config(b.mount.Dir), logger)
-		if err == nil {
-			w.watchMemory(weak.Make(s))
-			b.server.Store(s)
-			err = s.Run(ctx)
-			b.server.Store(nil)
+		c := n.config(b.mount.Dir)
+		var err error
+		for again := true; again; again = errors.Is(err, server.ErrSettingsChanged) && ctx.Err() == nil {
+			var s *server.Server
+			if s, err = server.NewOn(on, c, logger); err == nil {
+				w.watchMemory(weak.Make(s))
+				b.server.Store(s)
+				err = s.Run(ctx)
+				b.server.Store(nil)
+			}
 		}
 		b.err = err
 		b.stopped.Store(err == nil)
@@ -156,6 +164,7 @@ func (n *node) ended(in *instance) bool {
 	w.Note("%s has ended: %v", in.name, b.err)
 	switch diskFaults := w.hasDiskFaults(); {
 	case n.astray.Load(), n.waits.Load() && !errors.Is(b.err, raft.ErrForgot): // it may refuse its directory
+	case n.hasSlipped(plan.InvalidSettings), errors.Is(b.err, server.ErrSettingsChanged):
 	case errors.Is(b.err, raft.ErrForgot) && n.harm.lostData.Load():
 		w.Cover("rollback", "noticed")
 	case errors.Is(b.err, raft.ErrForgot), !in.asked.Load() && !diskFaults:

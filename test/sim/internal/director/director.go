@@ -145,7 +145,9 @@ func (d *Director) direct(c *work.Client) error {
 	if err != nil {
 		return err
 	}
-	if err := d.load(c); err != nil {
+	stopTrying := d.tryDoors(c)
+	err = d.load(c)
+	if stopTrying(); err != nil {
 		return err
 	}
 	d.Cluster.Note("all faults have ended")
@@ -165,7 +167,7 @@ func (d *Director) direct(c *work.Client) error {
 			return err
 		}
 	}
-	return errors.Join(d.checkScratchTopics(c), d.AwaitHealth(c))
+	return errors.Join(d.checkScratchTopics(c), d.checkKept(c), d.AwaitHealth(c))
 }
 
 func (d *Director) create(c *work.Client) error {
@@ -173,6 +175,9 @@ func (d *Director) create(c *work.Client) error {
 		return fmt.Errorf("at the start: %w", err)
 	}
 	if err := d.spreadShards(c); err != nil {
+		return err
+	}
+	if err := d.createKept(c); err != nil {
 		return err
 	}
 	d.works = map[string]work.Work{}

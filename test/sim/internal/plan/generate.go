@@ -37,6 +37,7 @@ func generate(seed uint64, mirror bool) Plan {
 	g.accident()
 	g.outages()
 	g.mistakes()
+	g.slips()
 	g.mirror(mirror)
 	return g.finished()
 }

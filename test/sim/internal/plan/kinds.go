@@ -107,7 +107,10 @@ const (
 
 // StoryFaults lists the faults that only stories have.
 func StoryFaults() []StepKind {
-	return []StepKind{StallAppends, OldMachine, TakeImage, HangDisk, WrongDirectory, OlderDirectory, EmptyMetadata}
+	return []StepKind{
+		StallAppends, OldMachine, TakeImage, HangDisk, WrongDirectory, OlderDirectory, EmptyMetadata,
+		ForgottenSettings, MistypedSettings, InvalidSettings,
+	}
 }
 
 // The faults of the archive's store, as some nodes see it. A comment names the meaning of

@@ -53,6 +53,7 @@ type Settings struct {
 	Session       time.Duration // of group members
 	LazyFlush     bool          // Kafka's flush.messages
 	FollowerReads bool
+	ACLs          bool `json:",omitempty"` // they are enforced, and allow what they do not name
 }
 
 // Work is a topic with its clients.
@@ -169,7 +170,7 @@ func (s Step) String() string {
 		text += fmt.Sprintf(", %d %%", s.Value)
 	case LoseDisk:
 		text += []string{WithoutJoin: ", back without --join", FromImage: ", back from its image"}[s.Value]
-	case WrongDirectory, OlderDirectory, EmptyMetadata:
+	case WrongDirectory, OlderDirectory, EmptyMetadata, ForgottenSettings, MistypedSettings, InvalidSettings:
 		text += fmt.Sprintf(", node %d", s.Value)
 	case LoseObjects:
 		text += fmt.Sprintf(", %s", s.Lost)

@@ -17,6 +17,12 @@ func BrokerConfig(p *plan.Plan, node int32) config.Config {
 	if p.HasAMQP() && p.Replicas > 3 { // a declaration cannot choose
 		c.Replication = int16(p.Replicas)
 	}
+	if p.HasSlips() {
+		c.RetentionMs = (365 * 24 * time.Hour).Milliseconds()
+	}
+	if s.ACLs {
+		c.Authorize, c.AllowIfNoACL, c.PeerTLS = true, true, config.PeerTLSOff
+	}
 	if s.FollowerReads {
 		c.Rack, c.ReplicaSelector = Rack(node), config.RackAwareReplicaSelector
 	}
