@@ -24,14 +24,15 @@ func (d *Decider) declare(img *Image, declared map[raft.NodeID]Settings) (record
 			known = append(known, id)
 		}
 	}
-	nodes := make([]Settings, len(known))
-	for i, id := range known {
-		var changes bool
-		if nodes[i], changes = declared[id]; !changes {
-			nodes[i] = img.Settings[id]
+	var nodes []Settings
+	for _, id := range known {
+		if settings, changes := declared[id]; changes {
+			nodes = append(nodes, settings)
+		} else if _, registered := img.Brokers[id]; registered {
+			nodes = append(nodes, img.Settings[id])
 		}
 	}
-	next := settle(img.Settings[raft.NoNode], nodes)
+	next := settle(img.Settings[raft.NoNode], nodes, len(nodes) < len(known))
 	if !img.remembers() {
 		next.noteOpen(img)
 	}
@@ -44,7 +45,10 @@ func (d *Decider) declare(img *Image, declared map[raft.NodeID]Settings) (record
 // settle returns the settings of a cluster whose nodes declare these. A node that does not declare a
 // setting stands for its current value, and the safest value wins. So one node can keep more, but it takes
 // all nodes to delete or open more. If no value is the safest, the setting stays.
-func settle(current Settings, nodes []Settings) Settings {
+//
+// awaited says that some founder has not registered yet. It declares nothing, but it holds back only the
+// settings that matter for safety. Otherwise the first topics would be created with the wrong defaults.
+func settle(current Settings, nodes []Settings, awaited bool) Settings {
 	keys := map[string]bool{}
 	for _, declared := range nodes {
 		for key := range declared {
@@ -65,7 +69,11 @@ func settle(current Settings, nodes []Settings) Settings {
 				values[i], silent = before, true
 			}
 		}
-		if value, ok := clusterSettings[key].safest(values); ok && (value != before || !silent) {
+		s, plain := clusterSettings[key]
+		if harmless := plain && s.safer == nil && key != configSuperUsers; awaited && !harmless {
+			values, silent = append(values, before), true
+		}
+		if value, ok := s.safest(values); ok && (value != before || !silent) {
 			next[key] = value
 		}
 	}

@@ -73,6 +73,16 @@ func TestOneNodeKeepsMoreButOnlyAllDeleteMore(t *testing.T) {
 	}
 }
 
+func TestFirstFounderGivesTheDefaultsOfTopics(t *testing.T) {
+	w := newWorld(t, 3)
+	w.image.Brokers = map[raft.NodeID]Broker{} // none has registered
+	first := w.start(1, func(c *config.Config) { c.NumPartitions, c.RetentionMs = 12, 5 })
+	topic := w.create("t", -1, -1)
+	if got := first.TopicConfig(w.image, topic).RetentionMs; len(topic.Partitions) != 12 || got != week {
+		t.Errorf("%d partitions, and a retention of %d ms", len(topic.Partitions), got)
+	}
+}
+
 // Each cluster setting outlasts the starts of nodes that lack it, and a snapshot.
 func TestAbsentSettingsChangeNothing(t *testing.T) {
 	w := newWorld(t, 3)

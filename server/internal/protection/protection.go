@@ -35,6 +35,7 @@ var protections = []protection{
 	flag(cluster.SettingSecure, func(c *config.Config) *bool { return &c.Secure }),
 	flag(cluster.SettingAuthorize, func(c *config.Config) *bool { return &c.Authorize }),
 	flag(settingBackup, func(c *config.Config) *bool { return &c.Backup }),
+	flag("console-read-only", func(c *config.Config) *bool { return &c.ConsoleReadOnly }),
 	{
 		"oauth-issuer",
 		func(c *config.Config) string { return c.OAuthIssuer },
