@@ -156,8 +156,8 @@ func (r *Resolver) Overruled(img *Image) (all []Overruled) {
 		o := Overruled{Setting: cmp.Or(clusterSettings[key].name, key), Own: own[key], Cluster: cluster[key]}
 		if _, plain := clusterSettings[key]; plain {
 			o.Cluster = r.setting(img, key)
-		} else if o.Own != "" {
-			continue // a protection holds at this node already
+		} else if o.Own != "" || key == SettingLogin && cluster[SettingSecure] != "" {
+			continue // a protection holds at this node already, and secure includes the login
 		}
 		for _, b := range img.SortedBrokers() {
 			if value, declared := img.Settings[b.ID][key]; !declared || value != o.Own {
