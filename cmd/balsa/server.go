@@ -235,8 +235,9 @@ func awaitReady(ctx context.Context, ready <-chan struct{}, hasMetadata func() b
 			if cfg.HasPeers() {
 				daemon.TellSystemd(daemon.ServiceWaits, logger)
 			}
-			if majority := len(cfg.Peers)/2 + 1; len(cfg.Peers) > 1 && !hasMetadata() {
-				logger.Warn("not serving yet: waiting for other nodes", "node", cfg.NodeID, "needed", majority, "peers", cfg.Peers)
+			if len(cfg.Peers) > 1 && !hasMetadata() {
+				logger.Warn("not serving yet: waiting for other nodes", "node", cfg.NodeID, "peers", cfg.Peers,
+					"needed", "a majority, or all for a new cluster")
 			} else {
 				logger.Warn("not serving yet: still recovering", "node", cfg.NodeID, "data-dir", cfg.DataDir)
 			}

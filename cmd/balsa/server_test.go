@@ -262,7 +262,7 @@ func TestAwaitReadySaysWhatItWaitsFor(t *testing.T) {
 		systemd     []string
 		hasMetadata bool
 	}{
-		"node of a cluster":    {together, "needed=2", []string{daemon.ServiceWaits, daemon.ServiceServes}, false},
+		"node of a cluster":    {together, "a majority", []string{daemon.ServiceWaits, daemon.ServiceServes}, false},
 		"node with a majority": {together, "still recovering", []string{daemon.ServiceWaits, daemon.ServiceServes}, true},
 		"single node":          {alone, "still recovering", []string{daemon.ServiceServes}, false},
 	} {
