@@ -59,8 +59,8 @@ func loadStableDB(path string, used bool, logger *slog.Logger) (*stableDB, error
 	case errors.Is(err, boltfile.ErrEmpty) && !used:
 		err = d.file.Replace(false)
 	case errors.Is(err, boltfile.ErrDamaged):
-		return nil, fmt.Errorf("%s is %w. Without its terms and votes the node could vote twice. Put a good copy "+
-			"of the file back, but no older one. Or move the data directory away, and start with an empty one and "+
+		return nil, fmt.Errorf("%s is %w. Without its terms and votes the node could vote twice. Put the intact file "+
+			"back, but no older copy. Or move the data directory away, and start with an empty one and "+
 			"--join. For a single node see docs/cluster.md#damaged-metadata", path, err)
 	case err != nil:
 	case info.Flaw != nil:
