@@ -120,7 +120,7 @@ func writeRestored(ctx context.Context, p platform.Platform, c *config.Config, n
 	if err := raft.SeedMetadata(filepath.Join(c.DataDir, membership.MetadataDir), node.Nodes, log.Index(image.Version), image.Snapshot()); err != nil {
 		return err
 	}
-	if err := protection.Restore(p.FS, c.DataDir, image); err != nil {
+	if err := protection.Restore(p.FS, c, image); err != nil {
 		return err
 	}
 	return membership.FinishRestore(p.FS, c.DataDir, raft.NodeID(c.NodeID), image.ClusterID, node.SharesArchive())

@@ -123,7 +123,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	}
 	protections, err := protection.Open(p.FS, &c)
 	if err == nil {
-		err = c.CheckPeerPort()
+		err = errors.Join(c.Validate(), c.CheckPeerPort())
 	}
 	if err != nil {
 		return nil, err

@@ -29,13 +29,16 @@ func WithProtections(p platform.Platform, c config.Config) (config.Config, error
 // Remembers reports whether the cluster keeps its value of the setting with this name if a node does not set it.
 func Remembers(name string) bool { return cluster.IsClusterSetting(name) || protection.Is(name) }
 
+// IsProtection reports whether the setting with this name protects a node, as secure does.
+func IsProtection(name string) bool { return protection.Is(name) }
+
 // followSettings compares this node's settings with those of the cluster, once the node is registered.
 func (s *Server) followSettings(ctx context.Context) error {
 	if s.Controller() == s.node {
 		await(ctx, s.controller.Upgraded()) // a single node lets no client see the old levels
 	}
 	image := s.Image()
-	err := s.protections.Follow(image)
+	err := s.protections.Start(image)
 	if errors.Is(err, protection.ErrChanged) || errors.Is(err, protection.ErrUndecided) {
 		return err
 	} else if err != nil {

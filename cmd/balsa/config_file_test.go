@@ -87,3 +87,17 @@ func TestOnlyWrittenSettingsOverruleTheCluster(t *testing.T) {
 		file = printed.String()
 	}
 }
+
+func TestSettingsThatOneSlipWouldMakeHarmful(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{
+		"secure: false":         "turns it off whenever BALSA_SECURE is left out",
+		"backup-retention: -1s": "must be at least",
+		"{archive: a, archive-after: 60d, log-retention-ms: 3d}": "would be deleted before archive-after",
+	} {
+		_, err := loadConfig(write(t, file), []string{"BALSA_SECURE=true"}, nil)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", file, err)
+		}
+	}
+}

@@ -185,6 +185,9 @@ func (c *initialChecks) addQueue(entry daemon.Entry) error {
 		return err
 	}
 	spec := command.Spec()
+	if off := command.SwitchedOff(parsed); off.Configs[queue.ConfigRetention] != "" { // ttl: 0 lifts an earlier limit
+		spec.Configs = off.Configs
+	}
 	err = c.rehearsal.Queue(spec)
 	if refused, ok := errors.AsType[*queue.ConfigError](err); ok && command.FlagOf(refused.Config) != "" {
 		return cli.Usagef("choose another value for "+command.FlagOf(refused.Config), "%w", refused.Err)

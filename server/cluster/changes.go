@@ -106,5 +106,5 @@ func ChangedNames(before, after *Image) (names []string, known bool) {
 func SameBrokerConfigs(a, b *Image) bool {
 	perBroker := len(a.BrokerConfigs) > 0 && len(a.Brokers) != len(b.Brokers) // see topicDefault
 	return maps.EqualFunc(a.BrokerConfigs, b.BrokerConfigs, maps.Equal) && !perBroker &&
-		a.remembers() == b.remembers() && maps.Equal(a.Settings[raft.NoNode], b.Settings[raft.NoNode])
+		a.Remembers() == b.Remembers() && maps.Equal(a.Settings[raft.NoNode], b.Settings[raft.NoNode])
 }

@@ -95,7 +95,7 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 	}
 	return &Topic{
 		ID: d.newTopicID(img), Name: t.Topic, Partitions: partitions, Configs: configs,
-		DefaultReplicas: img.remembers() && t.ReplicationFactor == -1 && len(t.ReplicaAssignment) == 0,
+		DefaultReplicas: img.Remembers() && t.ReplicationFactor == -1 && len(t.ReplicaAssignment) == 0,
 	}, nil
 }
 

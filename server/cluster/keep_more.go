@@ -20,6 +20,10 @@ func (r *Resolver) KeepMore(img *Image, t *Topic, wanted map[string]string) map[
 		switch name {
 		case queueing.ConfigMaxMessages, queueing.ConfigMaxBytes, "queue.deduplication.window.ms":
 			safer = larger
+		case "retention.ms", "retention.bytes":
+			if !r.TopicConfig(img, t).CleanupDelete {
+				continue // they delete nothing
+			}
 		case queueing.ConfigOverflow:
 			safer = func(a, b string) bool { return a != b && b == d.Default } // the default drops messages
 		case "cleanup.policy":

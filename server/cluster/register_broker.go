@@ -76,7 +76,7 @@ func (s *Settings) Fields(f *wire.Fields) { f.StringMap((*map[string]string)(s))
 // registerSettings returns the records for the settings in a registration.
 func (d *Decider) registerSettings(img *Image, req *kmsg.BrokerRegistrationRequest) ([]Record, error) {
 	founding := img.ClusterID == "" && !d.Config.HoldUpgrade // Bootstrap is about to set the level
-	if !img.remembers() && !founding || !protocol.HasTag(&req.UnknownTags, tagged.Settings) {
+	if !img.Remembers() && !founding || !protocol.HasTag(&req.UnknownTags, tagged.Settings) {
 		return nil, nil
 	}
 	var declared Settings

@@ -48,7 +48,7 @@ type Process struct {
 // Upgrade returns the records that raise the cluster to ReleaseLevel. There are none unless the current
 // process of every node is among processes, and none of them holds the upgrade back.
 func (d *Decider) Upgrade(img *Image, processes map[raft.NodeID]Process) []Record {
-	if img.remembers() {
+	if img.Remembers() {
 		return nil
 	}
 	declared := map[raft.NodeID]Settings{}

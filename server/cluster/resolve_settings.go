@@ -15,7 +15,7 @@ func (r *Resolver) staticValue(img *Image, name string) (value string, ok bool) 
 	s, shared := clusterSettings[name]
 	cluster := img.Settings[raft.NoNode]
 	ofRights := name == configSuperUsers || name == configAllowEveryone
-	if !shared || !img.remembers() || ofRights && !cluster.enforcesACLs() {
+	if !shared || !img.Remembers() || ofRights && !cluster.enforcesACLs() {
 		value, ok = r.static[name]
 		return value, ok
 	}
@@ -98,12 +98,20 @@ func (r *Resolver) DefaultReplicas(img *Image, brokers int) int {
 	return min(3, brokers)
 }
 
-// DefaultRetention returns how long a topic without configs keeps its records; negative: for ever.
+// DefaultRetention returns how long a topic without configs keeps its records by the settings, or by a dynamic
+// config that keeps more. It is negative if they stay for ever.
 func (r *Resolver) DefaultRetention(img *Image) time.Duration {
-	if c := r.TopicConfig(img, &Topic{}); c.CleanupDelete {
-		return milliseconds(c.RetentionMs)
+	c, static := r.TopicConfig(img, &Topic{}), r.duration(img, "log.retention.ms")
+	if !c.CleanupDelete || c.RetentionMs < 0 || static < 0 {
+		return -1
 	}
-	return -1
+	return max(static, milliseconds(c.RetentionMs))
+}
+
+// Agreed returns the image in which all nodes have declared the settings of this one.
+func (r *Resolver) Agreed(img *Image) *Image {
+	agreed := vote{nodes: []Settings{r.declared}}.settle(img.Settings[raft.NoNode])
+	return img.Apply(img.Version, []Record{settingsSet{raft.NoNode, agreed}})
 }
 
 // OffsetsRetention returns how long the offsets of an empty group are kept.
@@ -135,9 +143,10 @@ func (r *Resolver) AllowsEveryone(img *Image) bool {
 // the cluster's others, so that a removal does not wait for the last node. Clients without a login are
 // super users only at a node that names them.
 func (r *Resolver) SuperUsers(img *Image) []string {
-	named := splitUsers(r.declared[configSuperUsers])
+	own, declared := r.declared[configSuperUsers]
+	named := splitUsers(own)
 	return slices.DeleteFunc(splitUsers(r.setting(img, configSuperUsers)), func(user string) bool {
-		return !slices.Contains(named, user) && (len(named) > 0 || user == acl.Anonymous.String())
+		return !slices.Contains(named, user) && (declared || user == acl.Anonymous.String())
 	})
 }
 
@@ -156,7 +165,7 @@ func (r *Resolver) Overruled(img *Image) (all []Overruled) {
 		o := Overruled{Setting: cmp.Or(clusterSettings[key].name, key), Own: own[key], Cluster: cluster[key]}
 		if _, plain := clusterSettings[key]; plain {
 			o.Cluster = r.setting(img, key)
-		} else if o.Own != "" || key == SettingLogin && cluster[SettingSecure] != "" {
+		} else if o.Cluster == "" || key == SettingLogin && cluster[SettingSecure] != "" {
 			continue // a protection holds at this node already, and secure includes the login
 		}
 		for _, b := range img.SortedBrokers() {

@@ -36,6 +36,7 @@ const (
 	SettingSecure    = "secure"
 	SettingAuthorize = "authorize"
 	SettingLogin     = "login"
+	SettingBackup    = "backup"
 )
 
 // setting describes a cluster setting.
@@ -128,7 +129,7 @@ func IsClusterSetting(name string) bool {
 			return true
 		}
 	}
-	return false
+	return name == "topic-defaults"
 }
 
 // IsDefault reports whether a cluster setting has the value that it has if nobody sets it.
@@ -150,8 +151,7 @@ func Declared(c *config.Config) Settings {
 		}
 	}
 	// A secure node fills in its first user.
-	implied := c.Secure && declared[configSuperUsers] == firstSuperUser && !slices.Contains(c.Explicit, "super-users")
-	if implied || len(c.SuperUsers) == 0 {
+	if c.Secure && declared[configSuperUsers] == firstSuperUser && !slices.Contains(c.Explicit, "super-users") {
 		delete(declared, configSuperUsers)
 	}
 	return declared

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/raft"
@@ -246,5 +247,60 @@ func TestKeepMore(t *testing.T) {
 		if got := w.decider.resolver.KeepMore(w.image, topic, c.wanted); !maps.Equal(got, c.want) {
 			t.Errorf("%v: %v, want %v", c.wanted, got, c.want)
 		}
+	}
+}
+
+// One of three nodes has lost its settings in the upgrade, or has too many.
+func TestSlipAtTheUpgrade(t *testing.T) {
+	usual := Settings{
+		SettingAuthorize: "true", configSuperUsers: "User:a", configCleanupPolicy: "compact", "message.max.bytes": "9",
+	}
+	for _, odd := range []Settings{
+		{SettingAuthorize: "true"},
+		{SettingAuthorize: "true", configSuperUsers: "User:a;User:b", configAllowEveryone: "true"},
+	} {
+		w := newHeldWorld(t, 3)
+		topic, processes := w.create("t", 1, 3), map[raft.NodeID]Process{}
+		for i, declared := range []Settings{usual, usual, odd} {
+			processes[raft.NodeID(i+1)] = Process{Incarnation: [16]byte{byte(i + 1)}, Declared: declared}
+		}
+		w.apply(w.decider.Upgrade(w.image, processes))
+		r := w.decider.resolver
+		if c := r.TopicConfig(w.image, topic); c.CleanupDelete || c.MaxMessageBytes != 9 {
+			t.Errorf("beside %v: %+v", odd, c)
+		}
+		if users := r.SuperUsers(w.image); !slices.Equal(users, []string{"User:a"}) || r.AllowsEveryone(w.image) {
+			t.Errorf("beside %v: super users %v, everybody is allowed: %v", odd, users, r.AllowsEveryone(w.image))
+		}
+	}
+}
+
+func TestRemovalSettlesUnlessOneNodeIsLeft(t *testing.T) {
+	w := newWorld(t, 3)
+	topic := w.create("t", 1, 1)
+	remove := func(id int32, code int16, retention int64) {
+		t.Helper()
+		got := w.do(&kmsg.UnregisterBrokerRequest{BrokerID: id}).(*kmsg.UnregisterBrokerResponse).ErrorCode
+		if kept := w.decider.resolver.TopicConfig(w.image, topic).RetentionMs; got != code || kept != retention {
+			t.Errorf("node %d: code %d, and a retention of %d ms", id, got, kept)
+		}
+	}
+	w.start(1, retains(7))
+	w.start(2, retains(7))
+	remove(3, 0, 7)
+	w.start(1, retains(5))
+	remove(2, kerr.PolicyViolation.Code, 7)
+	w.start(1, nil)
+	remove(2, 0, 7)
+}
+
+func TestRestoreJudgesByItsOwnSettings(t *testing.T) {
+	w := newWorld(t, 3)
+	topic := w.create("t", 1, 1)
+	w.startAll(retains(-1))
+	c := config.Default()
+	retains(5)(&c)
+	if r := NewResolver(&c); r.TopicConfig(r.Agreed(w.image), topic).RetentionMs != 5 {
+		t.Error("the retention of the backup counts, although the new nodes will lower it")
 	}
 }

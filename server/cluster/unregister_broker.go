@@ -21,14 +21,16 @@ func (d *Decider) unregisterBroker(img *Image, req *kmsg.UnregisterBrokerRequest
 		resp.ErrorCode, resp.ErrorMessage = f.code(), f.text()
 		return Decision{Response: resp}
 	}
-	records := []Record{BrokerUnregistered{ID: id}}
+	settings, f := d.settleWithout(img, id)
+	if f != nil {
+		resp.ErrorCode, resp.ErrorMessage = f.code(), f.text()
+		return Decision{Response: resp}
+	}
+	records := append([]Record{BrokerUnregistered{ID: id}}, settings...)
 	// Its configs are removed, too. They are not for a later broker with the same id, and a cordon
 	// would keep that one empty.
 	for _, key := range sortedKeys(img.BrokerConfigs[id]) {
 		records = append(records, ConfigChanged{Scope: ScopeBroker, Broker: id, Key: key})
-	}
-	if len(img.Settings[id]) > 0 {
-		records = append(records, settingsSet{node: id})
 	}
 	return Decision{Records: records, Response: resp}
 }

@@ -32,6 +32,10 @@ const (
 )
 
 func (a *Archive) validate(v *validation) {
+	// A node declares these to its cluster, even if it has no archive or no backup itself.
+	v.check(a.ArchiveDeleteDelay >= 0, "archive-delete-delay: %v: must not be negative", a.ArchiveDeleteDelay)
+	v.check(a.BackupRetention >= leastBackupRetention || a.BackupRetention == 0 && !a.Backup,
+		"backup-retention: %v: must be at least %v", a.BackupRetention, leastBackupRetention)
 	if a.ArchiveLocation == "" {
 		for _, s := range []struct {
 			name string
@@ -49,7 +53,5 @@ func (a *Archive) validate(v *validation) {
 	err := store.CheckLocation(a.ArchiveLocation)
 	v.check(err == nil, "archive: %v", err)
 	v.check(a.ArchiveAfter == 0 || a.ArchiveAfter >= time.Millisecond, "archive-after: %v: must be at least 1ms, or 0", a.ArchiveAfter)
-	v.check(a.ArchiveDeleteDelay >= 0, "archive-delete-delay: %v: must not be negative", a.ArchiveDeleteDelay)
 	v.atLeast("archive-cache-bytes", a.ArchiveCacheBytes, leastArchiveCache)
-	v.check(!a.Backup || a.BackupRetention >= leastBackupRetention, "backup-retention: %v: must be at least %v", a.BackupRetention, leastBackupRetention)
 }

@@ -56,6 +56,9 @@ func (c *Config) Validate() error {
 	c.Transactions.validate(&v)
 	c.Security.validate(&v)
 	c.Archive.validate(&v)
+	v.check(!c.Sets("log-retention-ms") || c.RetentionMs < 0 || c.RetentionMs >= c.ArchiveAfter.Milliseconds(),
+		"log-retention-ms: %d ms: records would be deleted before archive-after, %v, moves them to the archive",
+		c.RetentionMs, c.ArchiveAfter)
 	return errors.Join(v.errs...)
 }
 

@@ -39,7 +39,11 @@ func restoredImage(
 		image.BrokerConfigs[raft.NoNode] = defaults // the configs of single brokers belong to the old machines
 	}
 	image.Settings = empty.Settings
-	if settings := old.Settings[raft.NoNode]; len(settings) > 0 {
+	settings := maps.Clone(old.Settings[raft.NoNode])
+	if !hasArchive {
+		delete(settings, cluster.SettingBackup)
+	}
+	if len(settings) > 0 {
 		image.Settings[raft.NoNode] = settings
 	}
 	if image.Features = maps.Clone(old.Features); !hasArchive {

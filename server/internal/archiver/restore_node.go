@@ -36,6 +36,7 @@ type NodeRestore struct {
 	plan     *backup.Plan
 	settings *config.Config
 	resolver *cluster.Resolver
+	agreed   *cluster.Image // Image, once all nodes have started with these settings
 	archive  uint32         // identifies the new cluster's archive
 	expiry   *backup.Expiry // of all partitions, so that all nodes refuse alike; may be nil
 	logs     *restoredLogs  // set by WriteLogs
@@ -57,6 +58,7 @@ func PlanNodeRestore(
 		wanted[g.Topic.ID] = true
 	}
 	n.Image = restoredImage(plan.Image, func(t *cluster.Topic) bool { return wanted[t.ID] }, n.Nodes, at.Archive != nil)
+	n.agreed = n.resolver.Agreed(n.Image)
 	for _, name := range q.KeepExpired {
 		t := n.Image.TopicsByName[name]
 		if t == nil || t.Internal() {
@@ -79,7 +81,7 @@ func PlanNodeRestore(
 
 // limits returns those of a topic in the new cluster.
 func (n *NodeRestore) limits(old *cluster.Topic) backup.Limits {
-	config := n.config(old.ID)
+	config := n.resolver.TopicConfig(n.agreed, n.Image.Topics[old.ID])
 	return backup.LimitsOf(&config, old.Configs)
 }
 

@@ -1,7 +1,9 @@
 package protection
 
 import (
+	"bytes"
 	"context"
+	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
 	"fmt"
@@ -24,6 +26,10 @@ const fileName = "protections.json"
 type stored struct {
 	Node    cluster.Settings `json:"node"` // as the node has declared them last
 	Cluster cluster.Settings `json:"cluster"`
+	// Opened says that the node has had secure: false at some start.
+	Opened bool `json:"opened,omitzero"`
+	// Pending has the node's other cluster settings by name, for as long as the cluster does not remember any.
+	Pending map[string]jsontext.Value `json:"pending,omitzero"`
 }
 
 // Node has the protections of one process.
@@ -34,28 +40,38 @@ type Node struct {
 	fs       vfs.FS
 	config   config.Config // as it runs
 	inEffect cluster.Settings
-	stored   *stored // nil: the directory is new, or of an earlier release
+	opened   bool
+	pending  map[string]jsontext.Value
+	text     []byte // of the file
 }
 
 // Open reads the protections that a data directory remembers, and gives them to the configuration. It writes
 // nothing.
 func Open(fsys vfs.FS, c *config.Config) (*Node, error) {
-	n := &Node{fs: fsys}
 	var before stored
 	path := filepath.Join(c.DataDir, fileName)
 	text, err := fsys.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read data directory: %w", err)
+	}
 	if err == nil {
-		if err := json.Unmarshal(text, &before); err != nil {
+		if err = json.Unmarshal(text, &before); err == nil {
+			err = fillPending(c, before.Pending)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%s is damaged: %w. Delete it, and start the node with all its settings", path, err)
 		}
-		n.stored = &before
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read data directory: %w", err)
-	} else if hasCA, _ := fsys.Exists(clusterca.In(c.DataDir).CAFile()); hasCA {
-		before.Node = cluster.Settings{cluster.SettingSecure: on}
 	}
-	n.Declared = declare(*c, before.Node)
+	if _, decided := before.Cluster[cluster.SettingLogin]; !decided && !before.Opened {
+		// An earlier release may have made the directory secure.
+		if hasCA, _ := fsys.Exists(clusterca.In(c.DataDir).CAFile()); hasCA {
+			before.Node = maps.Collect(maps.All(before.Node))
+			before.Node[cluster.SettingSecure] = on
+		}
+	}
+	n := &Node{Declared: declare(*c, before.Node), fs: fsys, pending: pendingOf(c), text: text}
 	n.inEffect = inEffect(n.Declared, before.Cluster)
+	n.opened = before.Opened || n.Declared.SaysOff(cluster.SettingSecure)
 	if err := apply(c, n.Declared, n.inEffect); err != nil {
 		return nil, err
 	}
@@ -67,22 +83,29 @@ func Open(fsys vfs.FS, c *config.Config) (*Node, error) {
 // directory has the new ones.
 var ErrChanged = errors.New("the node must start again to follow the settings of its cluster")
 
-// Follow stores the protections of an image that has this process's registration. The error is ErrChanged if
-// the node must not go on as it is. It is not safe for concurrent use.
+// Start is Follow for the first image that has this process's registration. It may also return ErrUndecided.
+func (n *Node) Start(image *cluster.Image) error {
+	if err := n.checkUndecided(image); err != nil {
+		return err
+	}
+	return n.Follow(image)
+}
+
+// Follow stores the protections of an image. The error is ErrChanged if the node must not go on as it is. It
+// is not safe for concurrent use.
 func (n *Node) Follow(image *cluster.Image) error {
-	next := stored{Node: n.Declared, Cluster: only(image.Settings[raft.NoNode])}
-	if n.stored == nil {
-		if err := n.checkUndecided(image, next.Cluster); err != nil {
-			return err
-		}
+	next := stored{Node: n.Declared, Cluster: only(image.Settings[raft.NoNode]), Opened: n.opened}
+	if !image.Remembers() {
+		next.Pending = n.pending
 	}
-	if n.stored == nil || !maps.Equal(n.stored.Node, next.Node) || !maps.Equal(n.stored.Cluster, next.Cluster) {
-		if err := write(n.fs, n.config.DataDir, next); err != nil {
-			return err
-		}
-		n.stored = &next
+	text, err := json.Marshal(next, json.Deterministic(true))
+	if err == nil && !bytes.Equal(text, n.text) {
+		err = platform.ReplaceFile(n.fs, filepath.Join(n.config.DataDir, fileName), text)
 	}
-	if !maps.Equal(n.inEffect, inEffect(n.Declared, next.Cluster)) {
+	if err != nil {
+		return err
+	}
+	if n.text = text; !maps.Equal(n.inEffect, inEffect(n.Declared, next.Cluster)) {
 		return ErrChanged
 	}
 	return nil
@@ -108,12 +131,11 @@ func (n *Node) Watch(ctx context.Context, watch func() (*cluster.Image, <-chan s
 // whether that is intended. Earlier releases and their backups have not stored the protections.
 var ErrUndecided = errors.New("this cluster may have been closed to strangers")
 
-func (n *Node) checkUndecided(image *cluster.Image, ofCluster cluster.Settings) error {
-	secure, saysSecure := n.Declared[cluster.SettingSecure]
+func (n *Node) checkUndecided(image *cluster.Image) error {
 	undecided := func(name string) bool {
 		_, declared := n.Declared[name]
-		_, decided := ofCluster[name]
-		return !declared && !decided && (!saysSecure || secure != "")
+		_, decided := image.Settings[raft.NoNode][name]
+		return !declared && !decided && !n.opened
 	}
 	switch c := &n.config; {
 	case len(image.SCRAM) > 0 && !hasLogin(c.ClientListeners()) && !c.Secure && !c.Authorize &&
@@ -127,20 +149,10 @@ func (n *Node) checkUndecided(image *cluster.Image, ofCluster cluster.Settings) 
 	return nil
 }
 
-// Restore gives a restored data directory the protections of its metadata. It writes nothing for a backup of
-// an earlier release.
-func Restore(fsys vfs.FS, dataDir string, image *cluster.Image) error {
-	ofCluster := only(image.Settings[raft.NoNode])
-	if _, decided := ofCluster[cluster.SettingLogin]; !decided {
-		return nil
-	}
-	return write(fsys, dataDir, stored{Cluster: ofCluster})
-}
-
-func write(fsys vfs.FS, dataDir string, s stored) error {
-	text, err := json.Marshal(s, json.Deterministic(true))
-	if err != nil {
-		return err
-	}
-	return platform.ReplaceFile(fsys, filepath.Join(dataDir, fileName), text)
+// Restore gives a restored data directory the protections of its metadata. A backup of an earlier release has
+// no cluster settings, so the directory remembers those of the restore.
+func Restore(fsys vfs.FS, c *config.Config, image *cluster.Image) error {
+	n := Node{fs: fsys, config: *c, pending: pendingOf(c)}
+	n.inEffect = inEffect(nil, image.Settings[raft.NoNode])
+	return n.Follow(image)
 }

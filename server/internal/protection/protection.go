@@ -22,8 +22,6 @@ import (
 // on is the value of a protection that has no other. The empty value is off.
 const on = "true"
 
-const settingBackup = "backup"
-
 // protection is a setting, with the functions that read and write it as text.
 type protection struct {
 	name string
@@ -34,7 +32,7 @@ type protection struct {
 var protections = []protection{
 	flag(cluster.SettingSecure, func(c *config.Config) *bool { return &c.Secure }),
 	flag(cluster.SettingAuthorize, func(c *config.Config) *bool { return &c.Authorize }),
-	flag(settingBackup, func(c *config.Config) *bool { return &c.Backup }),
+	flag(cluster.SettingBackup, func(c *config.Config) *bool { return &c.Backup }),
 	flag("console-read-only", func(c *config.Config) *bool { return &c.ConsoleReadOnly }),
 	{
 		"oauth-issuer",
@@ -86,10 +84,12 @@ func declare(c config.Config, before cluster.Settings) cluster.Settings {
 			p.set(&c, value)
 		}
 	}
-	switch secure, said := declared[cluster.SettingSecure]; {
+	// A line that the configuration had while it asked for logins is no consent to their loss.
+	standing := before.SaysOff(cluster.SettingSecure) && before[cluster.SettingLogin] != ""
+	switch {
 	case asksForLogin(&c):
 		declared[cluster.SettingLogin] = on
-	case said && secure == "":
+	case declared.SaysOff(cluster.SettingSecure) && !standing:
 		declared[cluster.SettingLogin] = ""
 	case before[cluster.SettingLogin] != "":
 		declared[cluster.SettingLogin] = on
@@ -101,7 +101,7 @@ func declare(c config.Config, before cluster.Settings) cluster.Settings {
 func inEffect(declared, ofCluster cluster.Settings) cluster.Settings {
 	values := cluster.Settings{}
 	for _, name := range names() {
-		if value := cmp.Or(declared[name], ofCluster[name]); value != "" {
+		if value := cmp.Or(ofCluster[name], declared[name]); value != "" {
 			values[name] = value
 		}
 	}
@@ -126,6 +126,10 @@ func only(settings cluster.Settings) cluster.Settings {
 // ErrNoLogin means that a node would let everybody in, although its cluster asks for a login.
 var ErrNoLogin = errors.New("this cluster asks its clients for a login, but this node's settings do not")
 
+// ErrNoArchive means that a node would not take part in the backup of its cluster.
+var ErrNoArchive = errors.New("this cluster keeps a backup, but this node lacks the setting archive. " +
+	"Give it the archive of the cluster, or set `backup: false` (--no-backup) to run without one")
+
 const openRemedy = "To open the cluster to everybody, set `secure: false` (--no-secure) on all nodes"
 
 // apply gives a configuration the protections that are in effect.
@@ -133,13 +137,22 @@ func apply(c *config.Config, declared, values cluster.Settings) error {
 	for _, p := range protections {
 		p.set(c, values[p.name])
 	}
-	c.Backup = c.Backup && c.ArchiveLocation != "" // without an archive the node deletes nothing there
+	if c.Backup && c.ArchiveLocation == "" {
+		if !declared.SaysOff(cluster.SettingBackup) {
+			return ErrNoArchive
+		}
+		c.Backup = false
+	}
 	if values[cluster.SettingLogin] == "" || asksForLogin(c) {
 		return nil
 	}
-	if login, said := declared[cluster.SettingLogin]; !said || login != "" {
+	if !declared.SaysOff(cluster.SettingLogin) {
+		remedy := openRemedy
+		if declared.SaysOff(cluster.SettingSecure) {
+			remedy = "To open the cluster to everybody, delete " + fileName + " in the data directory of each node"
+		}
 		return fmt.Errorf("%w. Start it with the settings of the cluster: secure, sasl-mechanisms, tls-client-auth or "+
-			"listeners. %s", ErrNoLogin, openRemedy)
+			"listeners. %s", ErrNoLogin, remedy)
 	}
 	// The operator is opening the cluster, but has not reached the last node.
 	c.SASLMechanisms = slices.Concat(c.SASLMechanisms, []string{config.SCRAMSHA256, config.SCRAMSHA512})

@@ -2,12 +2,16 @@ package protection
 
 import (
 	"errors"
+	"path/filepath"
 	"testing"
+	"time"
 
+	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/acl"
 	"balsa/server/cluster"
+	"balsa/server/clusterca"
 	"balsa/server/config"
 )
 
@@ -36,7 +40,7 @@ func (m *machine) start(change func(*config.Config)) (config.Config, error) {
 		}
 		n, err := Open(m.fs, &c)
 		if err == nil {
-			err = n.Follow(m.image)
+			err = n.Start(m.image)
 		}
 		if !errors.Is(err, ErrChanged) {
 			return c, err
@@ -68,7 +72,10 @@ func TestNodeKeepsWhatItDoesNotSet(t *testing.T) {
 	m.want(func(c *config.Config) { c.ArchiveLocation = "x" }, func(c *config.Config) bool {
 		return c.Secure && c.OAuthIssuer == "i" && len(c.OAuthAudience) == 2 && c.Backup
 	})
-	m.want(notSecure, isOpen) // the cluster has never been secure as a whole
+	if _, err := m.start(nil); !errors.Is(err, ErrNoArchive) {
+		t.Errorf("without the archive: %v", err)
+	}
+	m.want(func(c *config.Config) { c.Explicit = []string{"secure", "backup"} }, isOpen) // the cluster never had them
 	m.want(nil, isOpen)
 }
 
@@ -124,10 +131,50 @@ func TestDataOfAnEarlierRelease(t *testing.T) {
 
 func TestRestoredNodeStartsSecure(t *testing.T) {
 	m, c := newMachine(t, cluster.Settings{"secure": on, "login": on}), config.Default()
-	if err := Restore(m.fs, c.DataDir, m.image); err != nil {
+	if err := Restore(m.fs, &c, m.image); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Open(m.fs, &c); err != nil || !c.Secure {
 		t.Errorf("%v: secure is %v", err, c.Secure)
 	}
+}
+
+func TestStandingLineIsNoConsent(t *testing.T) {
+	m := newMachine(t, cluster.Settings{"secure": "", "login": on})
+	m.want(func(c *config.Config) { scram(c); notSecure(c) }, asksForLogin)
+	if _, err := m.start(notSecure); !errors.Is(err, ErrNoLogin) {
+		t.Errorf("got %v, want ErrNoLogin", err)
+	}
+}
+
+func TestOneNodeCannotWidenTheAudience(t *testing.T) {
+	m := newMachine(t, cluster.Settings{"oauth-audience": "a"})
+	m.want(func(c *config.Config) { c.OAuthAudience = []string{"a", "b"} },
+		func(c *config.Config) bool { return len(c.OAuthAudience) == 1 })
+}
+
+// The node goes back to the last release, becomes secure there, and is upgraded again.
+func TestDirectoryThatWasSecuredMeanwhile(t *testing.T) {
+	m := newMachine(t, nil)
+	m.want(nil, isOpen)
+	ca := clusterca.In(config.Default().DataDir).CAFile()
+	if err := errors.Join(m.fs.MkdirAll(filepath.Dir(ca)), platform.ReplaceFile(m.fs, ca, nil)); err != nil {
+		t.Fatal(err)
+	}
+	m.want(nil, isSecure)
+}
+
+func TestNodeRemembersUntilItsClusterDoes(t *testing.T) {
+	m, c := newMachine(t, nil), config.Default()
+	c.RetentionMs, c.OffsetsRetention, c.TopicDefaults = -1, time.Hour, []string{"log.cleanup.policy=compact"}
+	if err := Restore(m.fs, &c, m.image); err != nil {
+		t.Fatal(err)
+	}
+	keeps := func(c *config.Config) bool {
+		return c.RetentionMs == -1 && c.OffsetsRetention == time.Hour && len(c.TopicDefaults) == 1
+	}
+	m.want(nil, keeps)
+	m.image.Features[cluster.FeatureRelease] = cluster.ReleaseLevel
+	m.want(nil, keeps) // it declares them
+	m.want(nil, func(c *config.Config) bool { return !c.Sets("log-retention-ms") })
 }

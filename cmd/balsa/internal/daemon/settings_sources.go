@@ -3,7 +3,9 @@ package daemon
 import (
 	"fmt"
 	"net"
+	"reflect"
 	"slices"
+	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/server"
@@ -65,12 +67,30 @@ func (s *Sources) text(name string) string {
 	return ""
 }
 
-// isSet reports whether a source has a value for a setting that is not empty text.
+// isSet reports whether a source has a value for a setting. An empty variable sets nothing, because compose files
+// pass unset variables as empty. Other empty values set only a setting that is text.
 func (s *Sources) isSet(name string) bool {
+	field, _ := settingField(name)
 	return slices.ContainsFunc(s.ranked, func(source source) bool {
 		v, ok := source[name]
-		return ok && v.Value != "" && v.Value != nil
+		variable := v.place == strings.ToUpper(v.place)
+		return ok && v.Value != nil && (v.Value != "" || field.Type.Kind() == reflect.String && !variable)
 	})
+}
+
+// hiddenOff returns an error if a protection is on, although a weaker source turns it off. Whoever forgot the
+// stronger source once would open the node.
+func (s *Sources) hiddenOff(name string, merged *config.Config) error {
+	strongest, _ := s.given(name)
+	for _, source := range s.ranked {
+		v, ok := source[name]
+		if c := DefaultConfig(); ok && v.Value != "" && !isDefault(name, merged) &&
+			set(&c, name, v.Value) == nil && isDefault(name, &c) {
+			return fmt.Errorf("%s: %s turns it off whenever %s is left out: remove one of them",
+				name, v.place, strongest.place)
+		}
+	}
+	return nil
 }
 
 // firstGiven returns the place of the first of some settings that is given and not empty, or "".
@@ -142,7 +162,9 @@ func (s *Sources) Merge() (config.Config, error) {
 		}
 	}
 	for _, name := range SettingNames() {
-		// An empty value sets nothing, because compose files pass unset variables as empty.
+		if server.IsProtection(name) {
+			mistakes = append(mistakes, eachOf(s.hiddenOff(name, &result))...)
+		}
 		if s.isSet(name) && server.Remembers(name) && !result.Sets(name) {
 			result.Explicit = append(result.Explicit, name)
 		}

@@ -16,9 +16,9 @@ import (
 	"balsa/protocol/queue"
 )
 
-// switchedOff returns the spec with the settings that a flag turns off, such as --fair=false. For a
+// SwitchedOff returns the spec with the settings that a flag turns off, such as --fair=false. For a
 // new queue they are off anyway. Create applies only those of the groups.
-func (c *CreateCmd) switchedOff(command *kong.Context) queue.Spec {
+func (c *CreateCmd) SwitchedOff(command *kong.Context) queue.Spec {
 	spec := c.Spec()
 	spec.Configs, spec.GroupConfigs = map[string]string{}, map[string]string{}
 	maps.Copy(spec.Configs, c.topicConfigs())
@@ -55,7 +55,7 @@ func (c *CreateCmd) compare(ctx context.Context, q *queueClient, command *kong.C
 	if !c.IfNotExists {
 		return c.Spec(), comparison{}
 	}
-	spec := c.switchedOff(command)
+	spec := c.SwitchedOff(command)
 	toExchange := spec.DeadLetters == "" && (len(spec.Groups) == 0 || slices.Contains(spec.Groups, c.Name)) &&
 		q.deadLetterExchange(ctx, c.Name) != ""
 	spec.NoDeadLetters = spec.NoDeadLetters || toExchange

@@ -22,7 +22,8 @@ func (n *node) applySlips(c *config.Config) {
 	joiner := n.world.plan.HasSlips() && int(n.id) > n.world.plan.Founders()
 	switch {
 	case n.hasSlipped(plan.MistypedSettings):
-		c.RetentionMs, c.RetentionBytes, c.TopicDefaults = 365, 1, []string{"log.cleanup.policy=compact"}
+		c.RetentionMs = max(365, c.ArchiveAfter.Milliseconds()) // less would be invalid
+		c.RetentionBytes, c.TopicDefaults = 1, []string{"log.cleanup.policy=compact"}
 		c.Authorize, c.Backup, c.Explicit = false, false, []string{"authorize", "backup"}
 	case n.hasSlipped(plan.InvalidSettings):
 		c.TopicDefaults = []string{"log.retention.mss=365d"}

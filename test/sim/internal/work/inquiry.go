@@ -46,7 +46,9 @@ func (c *Client) Inquire(ctx context.Context, node Node, name string) {
 		q.ask(ctx, "queue "+name, "Metadata", q.deniesTopic)
 		q.ask(ctx, "queue "+name, "a list of topics", q.omitsTopic)
 		q.ask(ctx, "queue "+name, "DescribeConfigs", q.deniesConfigs)
-		q.ask(ctx, "queue "+name, "GetQueueUrl", q.deniesQueue)
+		if !c.Plan.Settings.ACLs { // SQS would ask for an access key
+			q.ask(ctx, "queue "+name, "GetQueueUrl", q.deniesQueue)
+		}
 		q.ask(ctx, "group "+name, "DescribeGroups", q.deniesGroup)
 		q.ask(ctx, otherBrokers, "Metadata", q.deniesBrokers)
 	}
