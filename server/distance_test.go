@@ -77,6 +77,14 @@ func (l *pipeListener) Accept() (net.Conn, error) {
 	}
 }
 
+// addressed is a pipe that knows the address at which it was accepted.
+type addressed struct {
+	net.Conn
+	local net.Addr
+}
+
+func (c addressed) LocalAddr() net.Addr { return c.local }
+
 func (d *distantCluster) listen(address string) (net.Listener, error) {
 	at, err := net.ResolveTCPAddr("tcp", address)
 	l := &pipeListener{unvisited{closed: make(chan struct{})}, at, make(chan net.Conn)}
@@ -94,7 +102,7 @@ func (d *distantCluster) dial(from int32, address string) (net.Conn, error) {
 	near, nearLink := net.Pipe()
 	far, farLink := net.Pipe()
 	select {
-	case l.conns <- far:
+	case l.conns <- addressed{far, l.address}:
 	case <-l.closed:
 		return nil, syscall.ECONNREFUSED
 	}
