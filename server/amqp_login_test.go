@@ -72,6 +72,7 @@ func TestAMQPPasswords(t *testing.T) {
 	c := amqpclient.Connect(t, o)
 	d.wantAnn(c)
 
+	c.Do(&amqp.QueueDelete{Queue: "ann-jobs"}) // an owner cannot be deleted
 	c.Do(&amqp.QueueDeclare{Queue: "ann-own", Exclusive: true})
 	d.deleteUser("ann")
 	_, err := c.Reply()
