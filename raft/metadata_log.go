@@ -5,9 +5,8 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"balsa/raft/internal/directory"
-
 	"balsa/internal/timers"
+	"balsa/raft/internal/directory"
 )
 
 // metadataLog is the log of the metadata group. It records how the disk handles appends, so that a

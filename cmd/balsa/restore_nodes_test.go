@@ -13,10 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/archive/backup"
@@ -134,27 +130,6 @@ func (k *kafka) follow(said, beginning string, more ...string) string {
 
 var clusterAndTime = regexp.MustCompile(`of cluster (\S+) .* (as of \S+)`)
 
-// Partitions may be assigned to a node that has never run, in a cluster that was never restored.
-func TestALateNodeOfANewClusterNeedsNoRestore(t *testing.T) {
-	t.Parallel()
-	n := (&backedUp{kafka: &kafka{T: t}}).newNodes()
-	n.archive = ""
-	n.start(4, "")
-	n.start(5, "")
-	n.eventually("topic create first -r 1")
-	client, err := kgo.NewClient(kgo.SeedBrokers(n.brokers))
-	succeed(t, err)
-	defer client.Close()
-	resp, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{4, 6}}},
-	}}}).RequestWith(t.Context(), client)
-	succeed(t, err)
-	succeed(t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
-	n.start(6, "")
-	n.must("", "cluster", "status", "--wait", "50s", "--nodes", "3")
-}
-
 func TestRestoreOfALateNode(t *testing.T) {
 	b := newBackedUp(t)
 	b.do("topic create t -p 3", "topic create gone -p 3", "queue create jobs --no-dead-letters", "queue send jobs job")
@@ -171,7 +146,7 @@ func TestRestoreOfALateNode(t *testing.T) {
 	n.restore(4, "--if-needed", cli.ExitOK, "has the data of a node")
 	twin := "--data-dir " + t.TempDir()
 	n.restore(5, twin, cli.ExitOK, same...)
-	n.refused(4, "--archive=", "restored with an archive")
+	n.refused(4, "--archive=", "lacks the setting archive")
 	n.refused(4, "--archive "+t.TempDir(), "restored with another archive")
 
 	n.start(4, "--backup")

@@ -34,10 +34,14 @@ func TestGivenSecrets(t *testing.T) {
 			" --password-file " + writeFile(t, "password", password)
 	}
 	n.start(5, "--secure")
-	stop := n.start(4, "--secure")
+	stop, stopLast := n.start(4, "--secure"), n.start(6, "--secure")
 	n.eventually("topic list" + as("first"))
 	n.eventually("user create alice --save") // with the profile that the nodes have written
 
+	stopLast()
+	if err := os.RemoveAll(n.dataDir(6)); err != nil {
+		t.Fatal(err)
+	}
 	t.Setenv(authorityVariable, newAuthority(t))
 	n.refused(6, "--secure", "has another CA than BALSA_CLUSTER_CA")
 	if _, err := os.Stat(n.dataDir(6)); err == nil {

@@ -6,9 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"balsa/raft"
-
 	"balsa/internal/distinct"
+	"balsa/raft"
 )
 
 // TopicChange is the difference of a topic between two images.
