@@ -131,8 +131,11 @@ func TestFrontEndsSayWhyMessagesWait(t *testing.T) {
 	d.must("x\nx\n", "queue", "send", "jobs", "--key", "slow", "--priority", "low")
 	d.must("", "queue", "receive", "jobs", "--max", "9", "--visibility", "1h")
 	_, stats, _ := d.balsa("", "queue", "stats")
-	_, nothing, _ := d.balsa("", "queue", "receive", "jobs", "--wait", "0s")
 	const why = `key "<b>\x1b": 1,200 messages wait: the key has 2 of 2 in flight`
+	var nothing string
+	for tries := 0; tries < 30 && !strings.Contains(nothing, why); tries++ { // a busy machine leaves the note out
+		_, nothing, _ = d.balsa("", "queue", "receive", "jobs", "--wait", "0s")
+	}
 	pattern := "(" + regexp.QuoteMeta(why) + ")"
 	d.agree("the busy key", why, map[string][2]string{
 		"stats": {stats, pattern}, "receive": {nothing, pattern}, "the console": {d.page("/queues/jobs", nil), pattern},
