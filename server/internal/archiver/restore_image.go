@@ -11,7 +11,6 @@ import (
 	"balsa/internal/rules/schedule"
 	"balsa/raft"
 	"balsa/server/cluster"
-	"balsa/server/config"
 	"balsa/server/internal/owner"
 )
 
@@ -50,7 +49,7 @@ func restoredImage(
 	if image.Features = maps.Clone(old.Features); !hasArchive {
 		delete(image.Features, cluster.FeatureArchive)
 	}
-	placed, defaultReplicas := 0, cluster.NewResolver(new(config.Default())).DefaultReplicas(old, len(nodes))
+	placed := 0
 	var leftOut []string
 	for _, id := range slices.SortedFunc(maps.Keys(old.Topics), cluster.TopicID.Compare) {
 		t := *old.Topics[id]
@@ -60,13 +59,7 @@ func restoredImage(
 		}
 		t.Configs, t.Partitions = t.OwnConfigs(), slices.Clone(t.Partitions)
 		for n, p := range t.Partitions {
-			count := len(p.Target())
-			if t.Internal() {
-				count = cluster.CoordinatorReplicas
-			} else if t.DefaultReplicas {
-				count = max(count, defaultReplicas)
-			}
-			t.Partitions[n] = cluster.Partition{Replicas: placeReplicas(p.Target(), nodes, placed, count)}
+			t.Partitions[n] = cluster.Partition{Replicas: placeReplicas(p.Target(), nodes, placed, t.Internal())}
 			placed++
 		}
 		image.Topics[id], image.TopicsByName[t.Name] = &t, &t
@@ -100,10 +93,14 @@ func withoutStrays[K comparable, V any](image *cluster.Image, groups map[string]
 	return kept
 }
 
-// placeReplicas returns count replicas for the nth partition, or one on each node if there are fewer. It keeps
-// its old ones if the new cluster has nodes with their ids. Otherwise it gets others, round-robin.
-func placeReplicas(old, nodes []raft.NodeID, nth, count int) []raft.NodeID {
-	count = min(count, len(nodes))
+// placeReplicas returns the replicas of the nth partition. It keeps its old ones if the new cluster
+// has nodes with their ids. Otherwise it gets as many others, round-robin. A shard gets the number
+// that a new cluster of this size would give it.
+func placeReplicas(old, nodes []raft.NodeID, nth int, shard bool) []raft.NodeID {
+	count := min(len(old), len(nodes))
+	if shard {
+		count = min(cluster.CoordinatorReplicas, len(nodes))
+	}
 	if len(old) == count && !slices.ContainsFunc(old, func(id raft.NodeID) bool { return !slices.Contains(nodes, id) }) {
 		return old
 	}

@@ -26,19 +26,3 @@ func TestSchedulesAreRestoredOnlyWithTheirQueue(t *testing.T) {
 		t.Error("the backup's image has changed")
 	}
 }
-
-func TestRestoreOnMoreNodesGivesTheDefaultReplicas(t *testing.T) {
-	one := []cluster.Partition{{Replicas: []raft.NodeID{1}}}
-	old := cluster.NewImage().Apply(1, []cluster.Record{
-		cluster.TopicCreated{Topic: cluster.Topic{ID: cluster.TopicID{1}, Name: "chosen", Partitions: one}},
-		cluster.TopicCreated{
-			Topic: cluster.Topic{ID: cluster.TopicID{2}, Name: "default", Partitions: one, DefaultReplicas: true},
-		},
-	})
-	image := restoredImage(old, func(*cluster.Topic) bool { return true }, []raft.NodeID{1, 2, 3}, false)
-	for name, want := range map[string]int{"chosen": 1, "default": 3} {
-		if got := image.TopicsByName[name].Partitions[0].Replicas; len(got) != want {
-			t.Errorf("%s has the replicas %v, want %d", name, got, want)
-		}
-	}
-}
