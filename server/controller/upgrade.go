@@ -31,7 +31,7 @@ func (c *Controller) upgrade(ctx context.Context) {
 	for c.WaitRegistered(ctx) == nil && ctx.Err() == nil {
 		img, imageChanged := c.Machine.Watch()
 		l, leaderChanged := c.Machine.WatchLeadership()
-		if len(img.MissingFloor()) == 0 && img.Feature(cluster.FeatureRelease) >= cluster.ReleaseLevel {
+		if len(img.MissingFloor()) == 0 && img.Remembers() {
 			return
 		}
 		if l.Leader == c.Broker.ID && l.Ready && !maps.EqualFunc(img.Brokers, asked, sameProcess) {

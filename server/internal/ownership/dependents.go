@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"balsa/internal/rules/owned"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
 	"balsa/server/acl"
 	"balsa/server/cluster"
@@ -45,7 +44,7 @@ func (g *Registry) CheckRemoval(image *cluster.Image, bindings []acl.Binding) er
 func (g *Registry) dependents(r, after *Rule, also func(*owned.Thing) bool) (found owned.Things) {
 	later := slices.Collect(after.things)
 	for i, t := range slices.Collect(r.things) {
-		if q := r.image.Routing.Queue(t.Topic); q != nil && q.Exclusive != (routing.Holder{}) {
+		if r.image.Routing.Queue(t.Topic).IsExclusive() {
 			continue
 		}
 		if (t.Dormant == "" && later[i].Dormant != "" || also(&t)) && !g.isGone(r, &t) {

@@ -138,8 +138,7 @@ func (n *Node) checkUndecided(image *cluster.Image) error {
 		return !declared && !decided && !n.opened
 	}
 	switch c := &n.config; {
-	case len(image.SCRAM) > 0 && !hasLogin(c.ClientListeners()) && !c.Secure && !c.Authorize &&
-		undecided(cluster.SettingLogin):
+	case len(image.SCRAM) > 0 && !c.HasLogins() && undecided(cluster.SettingLogin):
 		return fmt.Errorf("%w: it has users, but this node asks for no login. Start it with secure or "+
 			"sasl-mechanisms. %s", ErrUndecided, openRemedy)
 	case image.ACLs.Len() > 0 && !c.Secure && !c.Authorize && undecided(cluster.SettingAuthorize):

@@ -118,8 +118,8 @@ func names() []string {
 
 // only returns the protections among some cluster settings.
 func only(settings cluster.Settings) cluster.Settings {
-	kept := maps.Clone(settings)
-	maps.DeleteFunc(kept, func(name, _ string) bool { return !slices.Contains(names(), name) })
+	kept, wanted := maps.Clone(settings), names()
+	maps.DeleteFunc(kept, func(name, _ string) bool { return !slices.Contains(wanted, name) })
 	return kept
 }
 
@@ -176,9 +176,6 @@ func asksForLogin(c *config.Config) bool {
 		return !l.Authenticates() && host != "localhost" && !net.ParseIP(host).IsLoopback()
 	}
 	listeners := c.ClientListeners()
-	return hasLogin(listeners) && (c.Secure || c.Authorize || !slices.ContainsFunc(listeners, open))
-}
-
-func hasLogin(listeners []config.Listener) bool {
-	return slices.ContainsFunc(listeners, func(l config.Listener) bool { return l.Authenticates() })
+	hasLogin := slices.ContainsFunc(listeners, func(l config.Listener) bool { return l.Authenticates() })
+	return hasLogin && (c.Secure || c.Authorize || !slices.ContainsFunc(listeners, open))
 }

@@ -177,8 +177,8 @@ func (c *receiveCmd) explainNothing(ctx context.Context, q *queueClient, member 
 	return nothing
 }
 
-// handOver prints messages into a pipe, and acknowledges those that its reader takes. It gives the
-// others back, without counting their delivery.
+// handOver prints messages into a pipe, and acknowledges each message once it has been read. It gives
+// unread messages back, without counting their delivery.
 func (c *receiveCmd) handOver(
 	ctx context.Context, member *queue.Member, pipe *cli.Pipe, print messagePrinter, messages []queue.Message,
 ) error {

@@ -37,7 +37,7 @@ type consumeLoop struct {
 
 	chunk    bytes.Buffer // printed, and not written yet
 	written  int64        // bytes
-	unmarked []printed    // of a group: the records of chunk, and those that wait in the pipe
+	unmarked []printed    // of a group: the records that are still in chunk or in the pipe
 }
 
 // printed is a record with the end of its bytes in the output.
