@@ -247,6 +247,7 @@ func (g *Group) Close() error {
 	}
 	g.closeOnce.Do(func() {
 		g.awaitProposals()
+		voters := len(g.Voters())
 		g.host.forget(g)
 		g.trans.cancel()
 		if err := g.stopLibrary(); err != nil {
@@ -254,6 +255,11 @@ func (g *Group) Close() error {
 		}
 		if g.plog != nil && g.plog.Failed() == nil {
 			g.closeErr = errors.Join(g.closeErr, g.Checkpoint())
+		}
+		if g.closeErr == nil && (g.plog == nil || g.plog.Failed() == nil) {
+			if err := g.noteStop(voters); err != nil { // the replica is intact without the note
+				g.logger.Warn("cannot note the last entry of a replica that stops", "err", err)
+			}
 		}
 	})
 	return g.closeErr

@@ -52,12 +52,20 @@ func isOutdated(stable *stableStore, plog *log.Log) bool {
 	if len(mark) != markBytes {
 		return err == nil
 	}
+	return !hasEntry(plog, mark)
+}
+
+// hasEntry reports whether a log has the entry of an entryMark.
+func hasEntry(plog *log.Log, mark []byte) bool {
 	index := log.Index(binary.BigEndian.Uint64(mark))
-	return plog.LastIndex() < index || !bytes.Equal(entryMark(plog, index), mark)
+	return index <= plog.LastIndex() && bytes.Equal(entryMark(plog, index), mark)
 }
 
 // checkOutdated returns ErrOutdated if isOutdated.
 func checkOutdated(stable *stableStore, plog *log.Log) error {
+	if err := outdateIfOlder(stable, plog); err != nil {
+		return err
+	}
 	switch {
 	case isOutdated(stable, plog):
 		return ErrOutdated
@@ -81,6 +89,11 @@ func (h *Host) Salvage(id GroupID) error {
 	}
 	if stable.has(outdatedKey) && !stable.has(joiningKey) {
 		if err := h.stable.markJoiners([]GroupID{id}, false); err != nil {
+			return err
+		}
+	}
+	if stable.has(stopKey) {
+		if err := stable.unset(stopKey); err != nil {
 			return err
 		}
 	}

@@ -90,6 +90,9 @@ func (m *Metadata) openStore(members []NodeID) error {
 	if err == nil {
 		err = stored.checkOwn(m.store.dir, m.host.cluster(), m.store.check.machine)
 	}
+	if err == nil {
+		err = m.checkStop(stored)
+	}
 	switch {
 	case err != nil:
 		return err

@@ -210,6 +210,7 @@ func testPowerCut(t *testing.T, journaled bool) {
 		mu.Unlock()
 		for _, n := range c.nodes {
 			n.stop()
+			n.forgetStop()
 		}
 		writers.Wait()
 	}
