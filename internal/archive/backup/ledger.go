@@ -13,7 +13,8 @@ import (
 type ledger struct {
 	mu      sync.Mutex // guards the fields below
 	objects []written
-	changed bool // since publish
+	changed bool    // since publish
+	rounds  []int64 // see Writer.Written
 }
 
 // written is an object in the ledger.
@@ -29,6 +30,24 @@ func (l *ledger) add(n name, open bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.objects, l.changed = append(l.objects, written{n, open}), true
+}
+
+// WrittenRounds is the most rounds that Writer.Written returns.
+const WrittenRounds = 4
+
+// Written returns the latest rounds for which this process has stored an object, the oldest first.
+func (w *Writer) Written() []int64 {
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	return slices.Clone(w.ledger.rounds)
+}
+
+func (l *ledger) noteRound(at int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !slices.Contains(l.rounds, at) { // a large round has several objects
+		l.rounds = append(l.rounds[max(len(l.rounds)+1-WrittenRounds, 0):], at)
+	}
 }
 
 // list returns the objects before the round at a time, and whether one of them is open.

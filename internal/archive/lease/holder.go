@@ -72,6 +72,10 @@ type State struct {
 	Rival string `json:"rival,omitempty"`
 	// Timeline is the highest timeline that the disk or the store knows.
 	Timeline int `json:"timeline,omitempty"`
+	// Noted is the last confirmed point that the store has in this lease, in ms since 1970.
+	Noted int64 `json:"noted,omitempty"`
+	// Written is backup.Writer.Written. The Holder leaves it to its caller.
+	Written []int64 `json:"written,omitempty"`
 }
 
 // Errors of a Holder.

@@ -19,7 +19,9 @@ type proof struct {
 	archive     uint64 // Report.Archive of the reports that it rests on
 	suspectUpTo int64  // their Report.SuspectUpTo
 	point       int64  // ms since 1970; 0: none that allows for that
-	lacking     []raft.GroupID
+	// reported is the latest point that the store alone proves. waiting is a later one, or 0.
+	reported, waiting int64
+	lacking           []raft.GroupID
 }
 
 const (
@@ -63,7 +65,7 @@ func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 			a.lease.Recheck()
 		}
 		if w.backup != nil {
-			a.confirm(w, reports)
+			a.confirm(w, reports, a.leasesOf(peers))
 		}
 	})
 }
@@ -96,8 +98,21 @@ func (a *Archiver) checkStore(ctx context.Context, node raft.NodeID, told *lease
 	return now
 }
 
+// leasesOf adds this node, and those that have not answered, to the states of its peers.
+func (a *Archiver) leasesOf(peers map[raft.NodeID]*nodeState) leases {
+	all := leases{}
+	for node := range a.Machine.Image().Brokers {
+		all[node] = lease.State{}
+	}
+	for node, s := range peers {
+		all[node] = s.lease
+	}
+	all[raft.NodeID(a.Settings.NodeID)] = a.state().lease
+	return all
+}
+
 // confirm adds this node's report to those of the others, and stores the proof.
-func (a *Archiver) confirm(w *workers, reports []*backup.Report) {
+func (a *Archiver) confirm(w *workers, reports []*backup.Report, all leases) {
 	reports = slices.DeleteFunc(reports, func(r *backup.Report) bool { return r.Archive != w.claim.ID() })
 	for _, r := range reports {
 		w.backup.Suspect(r.SuspectUpTo)
@@ -106,16 +121,21 @@ func (a *Archiver) confirm(w *workers, reports []*backup.Report) {
 	own := w.backup.Report()
 	reports = slices.DeleteFunc(append(reports, own), func(r *backup.Report) bool { return r.SuspectUpTo != own.SuspectUpTo })
 	next := &proof{archive: own.Archive, suspectUpTo: own.SuspectUpTo}
-	next.point, next.lacking = w.confirmer.Confirm(reports)
 	broken := slices.ContainsFunc(reports, func(r *backup.Report) bool { return r.LacksSegments })
 	if last := a.proof.Load(); last.holdsFor(own) && !broken && last.point <= time.Now().UnixMilli() {
-		next.point = max(next.point, last.point)
+		*next = *last
 	}
+	point, lacking := w.confirmer.Confirm(reports)
+	next.lacking = lacking
+	next.advance(point, all)
 	a.proof.Store(next)
 	if next.point > 0 {
 		before := a.lease.Progress()
 		endsGap := next.point-before.Point() > lease.SpanGap.Milliseconds() // readers should learn that at once
-		a.lease.Publish(endsGap, func(p *lease.Progress) { p.Confirm(next.point) })
+		// One node's lease suffices, and each renewal costs requests.
+		needed := next.point > before.Point() && next.reported < next.point &&
+			all.isFirst(raft.NodeID(a.Settings.NodeID))
+		a.lease.Publish(endsGap || needed, func(p *lease.Progress) { p.Confirm(next.point) })
 	}
 }
 

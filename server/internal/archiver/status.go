@@ -85,8 +85,8 @@ func (a *Archiver) addBackup(s *Status, w *workers) {
 		}
 		if p := a.proof.Load(); p.holdsFor(w.backup.Report()) {
 			s.BackupLacking = a.describeLacking(p.lacking)
-			if p.point > 0 {
-				point, s.BackupUnconfirmed = p.point, false
+			if p.reported > 0 {
+				point, s.BackupUnconfirmed = p.reported, false
 			}
 		}
 	}

@@ -202,17 +202,6 @@ func (a *archive) checkReport(ctx context.Context, r *report, from storeState, g
 	return len(found) == 0
 }
 
-// isNoted reports whether the leases in the store have a confirmed point. Before that, a restore cannot
-// know that its transactions are whole, and goes further back unless it is asked for that time exactly.
-func isNoted(ctx context.Context, q *backup.Request) bool {
-	reader, err := backup.Open(ctx, q.Source, q.At)
-	if err != nil {
-		return false
-	}
-	gaps, _ := reader.Gaps(ctx) // the restore reports an error
-	return len(gaps) > 0 && gaps[len(gaps)-1].From >= q.At
-}
-
 // restoreTo restores to the time of a report. The new cluster has one node and no archive, so all
 // records go to one disk.
 func (a *archive) restoreTo(ctx context.Context, r *report, from *bucket.Bucket) (*node, *backup.Plan, error) {
@@ -224,7 +213,6 @@ func (a *archive) restoreTo(ctx context.Context, r *report, from *bucket.Bucket)
 	at := time.Now().Add(r.Good - a.Env.History.Now())
 	on := platform.Platform{FS: mount}
 	q := &backup.Request{Source: a.open(from, 0), At: at.UnixMilli(), DropExpired: true}
-	q.Exact = !isNoted(ctx, q)
 	p, _, err := server.RestoreOn(ctx, on, n.config(mount.Dir), q)
 	// The report promises nothing about a topic that was deleted before it.
 	matters := func(loss error) bool {

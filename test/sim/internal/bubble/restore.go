@@ -24,12 +24,8 @@ import (
 // remains is the store of a cluster that was lost.
 type remains struct {
 	check.Loss
-	bucket   *bucket.Bucket
-	wentBack bool // the restore has taken an earlier point, and Safe allows for that
+	bucket *bucket.Bucket
 }
-
-// wholeTransactionsLag is how much more than plan.BackupLag a restore may lose to keep transactions whole.
-const wholeTransactionsLag = 5 * time.Second
 
 // planLoss copies the store at the time at which the plan loses the cluster. The copy equals the
 // store of a cluster that is destroyed then. The cluster itself runs on, so all its other checks
@@ -154,9 +150,6 @@ func (n *node) restore(ctx context.Context, source *store.Opened, from *remains)
 	}
 	if err != nil {
 		return err
-	}
-	if p.Asked > p.Point && from.Safe < from.At && !from.wentBack {
-		from.Safe, from.wentBack = from.Safe-wholeTransactionsLag, true
 	}
 	w.Note("node %d is restored as of %s; it is %s", n.id, backup.FormatTime(p.Point), backup.FormatTime(time.Now().UnixMilli()))
 	if mount.OpenFiles() > 0 {

@@ -1,0 +1,61 @@
+package archiver
+
+import (
+	"slices"
+
+	"balsa/internal/archive/backup"
+	"balsa/internal/archive/lease"
+	"balsa/raft"
+)
+
+// A node that is missing in a round may have been idle, or cut off from the store. A restore tells these
+// apart by the confirmed points in the leases, and otherwise goes back to keep transactions whole. So a
+// point is reported only when the store alone proves it.
+
+// leases are the states of a cluster's nodes. That of a node that has not answered is zero.
+type leases map[raft.NodeID]lease.State
+
+// prove reports whether a restore can tell that a confirmed point is whole.
+func (l leases) prove(point int64) bool {
+	var noted, round int64 // round is the last one with an object up to the point
+	for _, s := range l {
+		noted = max(noted, s.Noted)
+		if n, _ := slices.BinarySearch(s.Written, point+1); n > 0 {
+			round = max(round, s.Written[n-1])
+		} else if len(s.Written) == backup.WrittenRounds { // the earlier ones are unknown
+			round = point
+		}
+	}
+	for _, s := range l {
+		if !slices.Contains(s.Written, round) {
+			return noted >= round
+		}
+	}
+	return true
+}
+
+// isFirst reports whether a node has the lowest id of those that can write their lease.
+func (l leases) isFirst(node raft.NodeID) bool {
+	for other, s := range l {
+		if other < node && s.Held {
+			return false
+		}
+	}
+	return true
+}
+
+// advance takes a newly confirmed point, and reports the latest one that the leases prove.
+func (p *proof) advance(point int64, l leases) {
+	// The leases of a busy cluster may always lag the latest point, so an earlier one waits for them.
+	if p.waiting != 0 && l.prove(p.waiting) {
+		p.reported, p.waiting = p.waiting, 0
+	}
+	if p.point = max(p.point, point); p.point <= p.reported {
+		return
+	}
+	if l.prove(p.point) {
+		p.reported, p.waiting = p.point, 0
+	} else if p.waiting == 0 {
+		p.waiting = p.point
+	}
+}
