@@ -25,7 +25,7 @@ func TestRecordsPassThroughJSON(t *testing.T) {
 		&kgo.Record{Topic: "from", Value: []byte{}},
 	)
 	printed := k.must("", "consume", "from", "-e", "-o", "json")
-	k.must(printed, "produce", "to", "--input", "json", "-q")
+	k.must(printed, "produce", "to", "--input", "json", "-q", "--drop-expired")
 	if copied := k.must("", "consume", "to", "-e", "-o", "json"); strings.ReplaceAll(copied, `"topic":"to"`, `"topic":"from"`) != printed {
 		t.Errorf("copied:\n%s\nfrom:\n%s", copied, printed)
 	}
@@ -101,17 +101,20 @@ func TestCopyKeepsPartitionsUnlessTheirNumberDiffers(t *testing.T) {
 	}
 }
 
-func TestProduceWarnsOfRecordsThatRetentionDeletes(t *testing.T) {
+func TestProduceRefusesRecordsThatRetentionDeletes(t *testing.T) {
 	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "topic", "create", "week")
 	k.must("", "topic", "create", "ever", "-c", "retention.ms=-1")
 	k.must("", "topic", "create", "table", "-c", "cleanup.policy=compact")
 	old := strings.Repeat(`{"key":"k","value":"x","timestamp":"8d ago"}`+"\n", 2)
-	for topic, want := range map[string]int{"week": 1, "new": 1, "ever": 0, "table": 0} {
+	k.must("", "topic", "create", "stamped", "-c", "message.timestamp.type=LogAppendTime")
+	for _, topic := range []string{"week", "new", "ever", "table", "stamped"} {
+		refused := topic == "week" || topic == "new"
 		_, stderr, code := k.balsa(old, "produce", topic, "-i", "json")
-		if code != cli.ExitOK || strings.Count(stderr, "deletes records after 7 days") != want {
+		if (code != cli.ExitOK) != refused || strings.Contains(stderr, "deletes records after 7 days") != refused {
 			t.Errorf("%s: exit code %d: %s", topic, code, stderr)
 		}
 	}
+	k.must(old, "produce", "week", "-i", "json", "--drop-expired")
 }

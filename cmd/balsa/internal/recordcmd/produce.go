@@ -32,6 +32,7 @@ type ProduceCmd struct {
 	Header        []string      `short:"H" sep:"none" placeholder:"NAME=VALUE" unbounded:"" help:"Header for all records, may be repeated."`
 	Partition     int32         `short:"p" default:"-1" help:"Partition to write to (default: by hash of the key, or spread)."`
 	ByKey         bool          `help:"With --input json: let the key choose the partition, and not the line."`
+	DropExpired   bool          `help:"With --input json: send records even if the topic's retention deletes them at once."`
 	Compression   string        `short:"z" enum:"none,gzip,snappy,lz4,zstd" default:"none" help:"none, gzip, snappy, lz4 or zstd."`
 	Acks          string        `enum:"all,1,0" default:"all" help:"all, 1 or 0. A balsa broker answers 1 like all."`
 	Idempotent    bool          `default:"true" negatable:"" help:"Let the broker drop what a retry would duplicate (needs --acks all)."`

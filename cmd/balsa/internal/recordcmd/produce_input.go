@@ -174,6 +174,9 @@ func (c *ProduceCmd) Record(number int, text []byte) (*kgo.Record, error) {
 		return nil, c.tooLong(number)
 	}
 	if c.copy != nil {
+		if err := c.copy.checkAge(number, record); err != nil {
+			return nil, err
+		}
 		c.copy.place(record, from)
 	}
 	if c.Partition >= 0 {

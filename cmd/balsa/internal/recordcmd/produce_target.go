@@ -57,7 +57,7 @@ type copyTarget struct {
 	topic      string
 	partitions int // 0: the keys choose the partitions
 
-	retention func() (time.Duration, bool) // see ProduceCmd.retention; nil after the warning
+	retention func() (time.Duration, bool) // see ProduceCmd.retention; nil: the age is not checked
 	sources   func() kadm.TopicDetails     // the topics that the user can see
 	byKey     kgo.TopicPartitioner         // nil after the warning about a key
 	guessed   bool                         // the partitions of an unknown topic were kept
@@ -79,6 +79,9 @@ func (c *ProduceCmd) newCopyTarget(
 	if c.ByKey || c.Partition >= 0 {
 		t.partitions = 0
 	}
+	if c.DropExpired {
+		return t
+	}
 	t.retention = sync.OnceValues(func() (time.Duration, bool) {
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.Timeout)
 		defer cancel()
@@ -92,30 +95,40 @@ func (c *ProduceCmd) newCopyTarget(
 func (c *ProduceCmd) retention(ctx context.Context, client *kgo.Client) (retention time.Duration, known bool) {
 	if topic, _ := cli.LookAtTopic(ctx, client, c.Topic, true); topic.Rights.Allow(kmsg.ACLOperationDescribeConfigs) {
 		if configs, err := cli.TopicConfigs(ctx, c.Operator(client), c.Topic); err == nil {
+			if configs.All["message.timestamp.type"] == "LogAppendTime" { // the records get new times
+				return 0, true
+			}
 			return configs.Retention(), true
 		}
 	}
 	return 7 * human.Day, false
 }
 
-// warnOfAge warns once of a record that the topic's retention will delete soon.
-func (t *copyTarget) warnOfAge(record *kgo.Record) {
+// checkAge refuses a record that the topic's retention would delete at once. If the retention is only a
+// guess, it warns once.
+func (t *copyTarget) checkAge(line int, record *kgo.Record) error {
 	if t.retention == nil || record.Timestamp.IsZero() {
-		return
+		return nil
 	}
 	retention, known := t.retention()
-	if age := time.Since(record.Timestamp); retention > 0 && age > retention {
-		deletes := map[bool]string{true: "deletes", false: "may delete"}[known]
-		cli.Warnf(t.std, "a record is %s old, and topic %s %s records after %s; "+
-			"`balsa topic alter %s --config retention.ms=-1` keeps them, if it is run at once",
-			human.Roughly(age), t.topic, deletes, human.Words(retention), safetext.Arguments(t.topic))
-		t.retention = nil
+	age := time.Since(record.Timestamp)
+	if retention <= 0 || age <= retention {
+		return nil
 	}
+	keep := "`balsa topic alter " + safetext.Arguments(t.topic) + " --config retention.ms=-1` keeps such records"
+	if known {
+		return cli.Failf(keep+"; --drop-expired sends them all the same",
+			"line %d is %s old, and topic %s deletes records after %s",
+			line, human.Roughly(age), t.topic, human.Words(retention))
+	}
+	cli.Warnf(t.std, "line %d is %s old, and topic %s may delete records after %s; %s, if it is run at once",
+		line, human.Roughly(age), t.topic, human.Words(retention), keep)
+	t.retention = nil
+	return nil
 }
 
 // place gives a record the partition that its line names, if the record is to stay there.
 func (t *copyTarget) place(record *kgo.Record, from lineOrigin) {
-	t.warnOfAge(record)
 	if from.Partition < 0 || t.partitions < 2 || !t.keepsPartitionsOf(from.Topic) {
 		return
 	}
