@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/platform"
+	"balsa/internal/tagged"
 	"balsa/protocol/queue"
 	"balsa/server/config"
 )
@@ -113,10 +114,12 @@ func TestSchedulesOfABroker(t *testing.T) {
 		}
 
 		must(r.queues("root").ResumeSchedule(ctx, "jobs", "file"))
-		_, err = (&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
+		revoke := &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
 			ResourceType: kmsg.ACLResourceTypeTopic, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-		}}}).RequestWith(ctx, r.server.Client(r.caller("root")))
+		}}}
+		revoke.UnknownTags.Set(tagged.EvenIfNeeded, nil)
+		_, err = revoke.RequestWith(ctx, r.server.Client(r.caller("root")))
 		must(err)
 		want(6, "file@06")
 	})

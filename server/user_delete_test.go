@@ -10,6 +10,7 @@ import (
 
 	"balsa/internal/amqp"
 	"balsa/internal/client/operator"
+	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/rules/owned"
 	"balsa/protocol/queue"
 	"balsa/server/access"
@@ -31,11 +32,21 @@ func TestOwnerStaysUntilItsThingsAreAdopted(t *testing.T) {
 	d.check(err)
 	denial := rights[0]
 	denial.Name, denial.Allow = "secret", false
-	_, err = root.AddACLs(ctx, []acl.Binding{denial})
+	_, err = root.AddACLs(ctx, []acl.Binding{denial}, false)
 	d.check(err)
 
 	_, removal := root.RemoveACLs(ctx, rights, false)
-	for _, err := range []error{root.DeleteUser(ctx, "ann"), removal} {
+	needed := rights[0]
+	needed.Allow = false
+	_, denying := root.AddACLs(ctx, []acl.Binding{needed}, false)
+	// Kafka's tools send no tag, and their filters need not name a resource.
+	resp, err := (&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
+		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	}}}).RequestWith(ctx, client)
+	d.check(err)
+	byKafka := kafkaerr.FromCode(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+	for _, err := range []error{root.DeleteUser(ctx, "ann"), removal, denying, byKafka} {
 		if !errors.Is(err, kerr.PolicyViolation) || !strings.Contains(err.Error(), "`balsa user adopt ann`") {
 			t.Fatalf("want a refusal, got %v", err)
 		}

@@ -109,6 +109,7 @@ type aclAddCmd struct {
 	Producer bool     `help:"Allow what a producer needs on --topic, and on --transactional-id if it has one."`
 	Consumer bool     `help:"Allow what a consumer needs on --topic and --group."`
 	Worker   bool     `help:"Allow what a worker needs to receive and acknowledge messages of the queue --topic."`
+	Force    bool     `help:"Add them even if a group, schedule or binding then stops, and loses messages."`
 }
 
 // Help is shown below the flags.
@@ -165,7 +166,7 @@ func (c *aclAddCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	defer done()
-	added, err := cluster.AddACLs(ctx, wanted)
+	added, err := cluster.AddACLs(ctx, wanted, c.Force)
 	if added == nil && !errors.As(err, new(*kerr.Error)) { // no answer, so there is no list to print
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -64,6 +63,11 @@ func (c *aclListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	bindings = slices.DeleteFunc(bindings, func(b acl.Binding) bool { return !c.concerns(b) })
 	if len(bindings) == 0 && !c.JSON() {
 		fmt.Fprintln(std.Err, "no ACLs; `balsa acl add` makes some")
+	}
+	for _, b := range bindings { // Kafka and earlier releases accept such ACLs
+		if err := b.Check(); err != nil {
+			fmt.Fprintf(std.Err, "the ACL %q has no effect: %v\n", operator.Sentence(b), err)
+		}
 	}
 	return printBindings(std, &c.Format, bindings, "")
 }
@@ -139,8 +143,5 @@ func (c *aclRemoveCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return cli.Failf("`balsa acl list` shows what there is", "no ACL fits")
 	}
 	removed, err := cluster.RemoveACLs(ctx, bindings, c.Force)
-	if !c.Force && errors.Is(err, kerr.PolicyViolation) {
-		return cli.Failf("--force removes the ACLs all the same", "%w", err)
-	}
 	return errors.Join(printBindings(std, &c.Format, removed, "removed"), err)
 }

@@ -99,7 +99,7 @@ func startCutNode(t *testing.T, console, backup bool) *cutNode {
 		// These rights would stand in for the same ones on a topic, which could then never be missing.
 		cutACL(kmsg.ACLResourceTypeCluster, acl.ClusterName, kmsg.ACLOperationCreate, false),
 		cutACL(kmsg.ACLResourceTypeCluster, acl.ClusterName, kmsg.ACLOperationDelete, false),
-	}))
+	}, false))
 	return n
 }
 

@@ -448,7 +448,7 @@ func withUser(n *cutNode) error {
 	n.must(n.admin.SetPassword(n.ctx, "ann", cutPassword, true))
 	right := cutACL(kmsg.ACLResourceTypeTopic, "jobs", kmsg.ACLOperationRead, true)
 	right.Principal = "User:ann"
-	return errorOf(n.admin.AddACLs(n.ctx, []acl.Binding{right}))
+	return errorOf(n.admin.AddACLs(n.ctx, []acl.Binding{right}, false))
 }
 
 func withPause(n *cutNode) error          { return errorOf(n.root.Pause(n.ctx, "jobs", "")) }

@@ -215,7 +215,7 @@ func (c *cutCheck) rights(n *cutNode) (denials []acl.Binding) {
 // single rights. So the rights that the operation does not use cost few nodes.
 func (c *cutCheck) deny(denials []acl.Binding) cutTrial {
 	return func(n *cutNode) bool {
-		n.ok(n.admin.AddACLs(n.ctx, denials))
+		n.ok(n.admin.AddACLs(n.ctx, denials, true))
 		_, err := c.attempt(n, cutPoint{})
 		n.ok(n.admin.RemoveACLs(n.ctx, denials, true))
 		synctest.Wait()

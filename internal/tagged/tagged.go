@@ -155,9 +155,11 @@ const (
 	Owned = 10070 // DescribeClusterRequest, DescribeClusterResponse
 	// OnlyBindings narrows Owned to the bindings to the query's topic. It has no value.
 	OnlyBindings = 10071 // DescribeClusterRequest
-	// UnlessNeeded refuses to delete ACLs that an owner needs for a group, a schedule or a binding. It has
+	// UnlessNeeded refuses to deny a right that an owner needs for a group, a schedule or a binding. It has
 	// no value.
-	UnlessNeeded = 10070 // DeleteACLsRequest
+	UnlessNeeded = 10070 // CreateACLsRequest
+	// EvenIfNeeded takes such a right in any way. It has no value.
+	EvenIfNeeded = 10071 // CreateACLsRequest, DeleteACLsRequest
 	// Registry is a registering.Call, and in the response a registering.Answer. If there is no registry,
 	// the response lacks the tag.
 	Registry = 10110 // DescribeClusterRequest, DescribeClusterResponse

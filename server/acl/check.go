@@ -31,6 +31,8 @@ func (b Binding) Check() error {
 		!all && b.Type == kmsg.ACLResourceTypeTopic && strings.Contains(b.Name, Wildcard):
 		return fmt.Errorf("resource %.100q: * cannot stand for a part of a name: use a prefix, or the literal name *",
 			b.Name)
+	case b.Type == kmsg.ACLResourceTypeTopic && strings.ContainsAny(b.Name, `?+[](){}|^$\`):
+		return fmt.Errorf("resource %.100q: a name is no regular expression: use a prefix, or name each topic", b.Name)
 	case !b.Allow && !hasOperation(b.Type, b.Operation):
 		return fmt.Errorf("operation %s: no request needs it on a %s, so denying it has no effect: deny one that does",
 			b.Operation, b.Type)
@@ -40,7 +42,11 @@ func (b Binding) Check() error {
 
 // CheckHost returns an error unless a binding can name the host.
 func CheckHost(host string) error {
-	if _, ok := parseHost(host); host != Wildcard && (!ok || strings.Contains(host, "%")) {
+	addresses, ok := parseHost(host)
+	if ok && addresses.IsSingleIP() && addresses.Addr().IsUnspecified() {
+		return fmt.Errorf("%.100s: no client has this address: write * for all hosts", host)
+	}
+	if host != Wildcard && (!ok || strings.Contains(host, "%")) {
 		return fmt.Errorf("%.100s: want an IP address without a zone, a subnet such as 10.0.0.0/8, or *", host)
 	}
 	return nil

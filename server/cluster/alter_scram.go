@@ -109,7 +109,7 @@ func (d *Decider) aclsWithout(img *Image, deleted map[acl.Principal]bool) []Reco
 			continue
 		}
 		rights = append(rights, b)
-		if b.Allow = false; d.resolver.AllowsEveryone(img) && !img.ACLs.Has(b) {
+		if b.Allow = false; d.resolver.ClusterAllowsEveryone(img) && !img.ACLs.Has(b) {
 			denials = append(denials, b)
 		}
 	}

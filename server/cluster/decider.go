@@ -153,7 +153,7 @@ func (d *Decider) answer(img *Image, req kmsg.Request, by acl.Principal, old *Ol
 	case *kmsg.CreateACLsRequest:
 		return d.createACLs(img, req, old), nil
 	case *kmsg.DeleteACLsRequest:
-		return d.deleteACLs(img, req), nil
+		return deleteACLs(img, req), nil
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
 		return d.alterSCRAM(img, req, old), nil
 	case *kmsg.CreateDelegationTokenRequest:

@@ -13,7 +13,7 @@ const maxACLSearches = 1000
 
 // deleteACLs answers DeleteAcls. Each filter is answered with the ACLs that it selects, even if
 // another one selects them as well.
-func (d *Decider) deleteACLs(img *Image, req *kmsg.DeleteACLsRequest) Decision {
+func deleteACLs(img *Image, req *kmsg.DeleteACLsRequest) Decision {
 	resp := req.ResponseKind().(*kmsg.DeleteACLsResponse)
 	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(req.Filters))
 	deleted := map[acl.Binding]bool{}

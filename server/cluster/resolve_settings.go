@@ -134,8 +134,15 @@ func (r *Resolver) ArchiveDeleteDelay(img *Image) time.Duration {
 	return r.duration(img, settingDeleteDelay)
 }
 
-// AllowsEveryone reports whether everybody may use a name for which there is no ACL.
+// AllowsEveryone reports whether everybody may use a name for which there is no ACL, at this node. A node
+// that turns that off does not wait for the others.
 func (r *Resolver) AllowsEveryone(img *Image) bool {
+	own, declared := r.declared[configAllowEveryone]
+	return (!declared || isTrue(own)) && r.ClusterAllowsEveryone(img)
+}
+
+// ClusterAllowsEveryone is AllowsEveryone for the cluster. It takes all nodes to change that.
+func (r *Resolver) ClusterAllowsEveryone(img *Image) bool {
 	return isTrue(r.setting(img, configAllowEveryone))
 }
 

@@ -75,7 +75,8 @@ var clusterSettings = func() map[string]setting {
 		configNumPartitions: {"num-partitions", nil},
 		configReplication:   {"default-replication-factor", nil},
 
-		configAllowEveryone: {"allow-everyone-if-no-acl-found", isOff},
+		// Neither value is safer: without it groups become dormant, and lose messages.
+		configAllowEveryone: {"allow-everyone-if-no-acl-found", nil},
 		configSuperUsers:    {"super-users", nil},
 	}
 	for _, d := range topicConfigs.sorted {

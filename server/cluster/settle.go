@@ -22,6 +22,13 @@ func (s Settings) SaysOff(key string) bool {
 	return said && value == ""
 }
 
+// FitTo removes a default replication factor that a cluster with this number of nodes cannot give.
+func (s Settings) FitTo(nodes int) {
+	if value, ok := s[configReplication]; ok && mustNumber(configReplication, value) > int64(nodes) {
+		delete(s, configReplication)
+	}
+}
+
 // declare returns the records that store what some nodes declare, and the cluster settings that follow.
 func (d *Decider) declare(img *Image, declared map[raft.NodeID]Settings) (records []Record) {
 	for _, id := range slices.Sorted(maps.Keys(declared)) {
@@ -30,13 +37,15 @@ func (d *Decider) declare(img *Image, declared map[raft.NodeID]Settings) (record
 		}
 	}
 	v := vote{nodes: slices.Collect(maps.Values(declared)), first: !img.Remembers()}
+	// Later a broker is unregistered if it was added to the peers, or after a restore.
+	isNew := !slices.ContainsFunc(slices.Collect(maps.Values(img.Topics)), func(t *Topic) bool { return !t.Internal() })
 	for _, id := range d.knownBrokers(img) {
 		_, registered := img.Brokers[id]
 		_, changes := declared[id]
 		if registered && !changes {
 			v.nodes = append(v.nodes, img.Settings[id])
 		}
-		v.first, v.awaited = v.first || !registered, v.awaited || !registered && !changes
+		v.first, v.awaited = v.first || !registered && isNew, v.awaited || !registered && !changes
 	}
 	next := v.settle(img.Settings[raft.NoNode])
 	if !img.Remembers() {
@@ -88,7 +97,7 @@ func (v vote) decide(key string, current Settings) (value string, changes bool) 
 	// At first the default is nobody's choice. A node that lacks a setting then holds it back only if that
 	// matters for safety. Otherwise the first topics would be created with the wrong defaults.
 	s, plain := clusterSettings[key]
-	harmless := plain && s.safer == nil && key != configSuperUsers
+	harmless := plain && s.safer == nil && key != configSuperUsers && key != configAllowEveryone
 	silent := (v.awaited || len(values) < len(v.nodes)) && (!v.first || !harmless)
 	if silent {
 		values = append(values, before)

@@ -85,6 +85,30 @@ func TestFirstFounderGivesTheDefaultsOfTopics(t *testing.T) {
 }
 
 // Each cluster setting outlasts the starts of nodes that lack it, and a snapshot.
+func TestNodeThatIsAddedToThePeersChangesNoDefault(t *testing.T) {
+	w := newWorld(t, 3)
+	w.create("t", 1, 3)
+	w.decider.Brokers = []raft.NodeID{1, 2, 3, 4}
+	r := w.start(4, func(c *config.Config) { c.Replication = 1 })
+	if n := r.DefaultReplicas(w.image, 4); n != 3 {
+		t.Errorf("new topics get %d replicas", n)
+	}
+}
+
+func TestOneNodeClosesOnlyItselfToEveryone(t *testing.T) {
+	w := newWorld(t, 3)
+	allows := func(on bool) func(*config.Config) {
+		return func(c *config.Config) { c.AllowIfNoACL, c.Explicit = on, []string{"allow-everyone-if-no-acl-found"} }
+	}
+	for id := range w.image.Brokers {
+		w.start(id, allows(true), SettingAuthorize, "true")
+	}
+	r := w.start(3, allows(false), SettingAuthorize, "true")
+	if r.AllowsEveryone(w.image) || !r.ClusterAllowsEveryone(w.image) {
+		t.Errorf("the node allows: %v, the cluster: %v", r.AllowsEveryone(w.image), r.ClusterAllowsEveryone(w.image))
+	}
+}
+
 func TestAbsentSettingsChangeNothing(t *testing.T) {
 	w := newWorld(t, 3)
 	w.startAll(func(c *config.Config) {

@@ -63,6 +63,8 @@ const (
 	denyOperations  = "must not do these operations"
 )
 
+const evenIfNeeded = "even if a group, schedule or binding then stops, and loses messages."
+
 func (v *visit) addACLs() error {
 	d := &dialog{
 		Section: "users", Subject: link{"ACLs", "/acls"}, Title: "New ACLs", Button: "Add the ACLs", Back: "/acls",
@@ -76,6 +78,7 @@ func (v *visit) addACLs() error {
 			{Name: "group", Label: "Group", Half: true},
 			{Name: "transaction", Label: "Transactional id", Half: true},
 			{Name: "cluster", Label: "The cluster itself", Kind: "checkbox", Half: true},
+			{Name: "force", Label: "Add them " + evenIfNeeded, Kind: "checkbox"},
 		},
 	}
 	return v.ask(d, func(form url.Values) (string, error) {
@@ -83,7 +86,7 @@ func (v *visit) addACLs() error {
 		if err != nil {
 			return "", badInput("These are no ACLs yet", err.Error())
 		}
-		_, err = v.ops.AddACLs(v.r.Context(), grant.ACLs())
+		_, err = v.ops.AddACLs(v.r.Context(), grant.ACLs(), form.Has("force"))
 		return aclsURL(strings.TrimPrefix(grant.Principals[0], "User:")), err
 	})
 }
@@ -177,8 +180,7 @@ func (v *visit) removeACLs() error {
 	if own && bindings[0].Allow && bindings[0].Type == kmsg.ACLResourceTypeCluster {
 		d.Warning = "These ACLs apply to you. Without them, you may be unable to add them again."
 	}
-	const force = "Remove them even if a group, schedule or binding then stops, and loses messages."
-	d.Fields = []field{{Name: "force", Label: force, Kind: "checkbox"}}
+	d.Fields = []field{{Name: "force", Label: "Remove them " + evenIfNeeded, Kind: "checkbox"}}
 	return v.ask(d, func(form url.Values) (string, error) {
 		_, err := v.ops.RemoveACLs(v.r.Context(), bindings, form.Has("force"))
 		return d.Back, err

@@ -4,6 +4,9 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/internal/tagged"
+	"balsa/protocol"
 )
 
 // deleteACLs answers DeleteAcls.
@@ -11,8 +14,10 @@ func (b *Broker) deleteACLs(ctx context.Context, r *Request, req *kmsg.DeleteACL
 	if !b.authorizes() {
 		return controlRefusal(req, errNoAuthorizer)
 	}
-	if err := b.checkRemoval(ctx, req); err != nil {
-		return controlRefusal(req, err)
+	if !protocol.HasTag(&req.UnknownTags, tagged.EvenIfNeeded) {
+		if err := b.checkRightsStay(ctx, req); err != nil {
+			return controlRefusal(req, err)
+		}
 	}
 	return controlOrRefuse[*kmsg.DeleteACLsResponse](ctx, b, r, req, 0)
 }

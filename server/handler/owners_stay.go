@@ -7,9 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/tagged"
-	"balsa/protocol"
 	"balsa/server/acl"
+	"balsa/server/cluster"
 )
 
 // neededUsers returns an error for each user whom a request would delete, although the broker acts with
@@ -50,28 +49,16 @@ func (b *Broker) neededUsers(
 	return needed, nil
 }
 
-// checkRemoval answers tagged.UnlessNeeded. A request without that tag always revokes, as in Kafka:
-// otherwise a user could keep its rights by owning something.
-func (b *Broker) checkRemoval(ctx context.Context, req *kmsg.DeleteACLsRequest) error {
-	if b.Owners == nil || !protocol.HasTag(&req.UnknownTags, tagged.UnlessNeeded) {
+// checkRightsStay returns an error if a change of ACLs would take a right that an owner needs.
+func (b *Broker) checkRightsStay(ctx context.Context, req kmsg.Request) error {
+	if b.Owners == nil {
 		return nil
 	}
 	if err := b.confirm(ctx); err != nil {
 		return err
 	}
 	image := b.Metadata.Image()
-	var removed []acl.Binding
-	for _, f := range req.Filters {
-		filter := acl.Filter{
-			Type: f.ResourceType, Pattern: f.ResourcePatternType, Name: f.ResourceName,
-			Principal: f.Principal, Host: f.Host, Operation: f.Operation, Permission: f.PermissionType,
-		}
-		if !filter.Exact() {
-			return kafkaErrorf(kerr.InvalidRequest, "Each filter must name its resource.")
-		}
-		removed = append(removed, image.ACLs.Select(filter)...)
-	}
-	if err := b.Owners.CheckRemoval(image, removed); err != nil {
+	if err := b.Owners.CheckACLs(image, cluster.ACLsAfter(image, req)); err != nil {
 		return kafkaErrorf(kerr.PolicyViolation, "%v", err)
 	}
 	return nil

@@ -102,9 +102,12 @@ func (p *pair) allow(acls *kadm.ACLBuilder) {
 	}
 }
 
-// revoke takes all rights on team B's topics away from team A.
+// revoke takes all rights on team B's topics away from team A, with Kafka's requests. A right that team A's
+// groups need can be removed only after it is denied.
 func (p *pair) revoke() {
-	results, err := p.admin.DeleteACLs(p.ctx, p.foreignRights().AllowHosts().Operations().ResourcePatternType(kadm.ACLPatternPrefixed))
+	p.allow(kadm.NewACLs().Topics(p.b).Deny("User:" + p.a).Operations(kmsg.ACLOperationAll))
+	results, err := p.admin.DeleteACLs(p.ctx, p.foreignRights().AllowHosts().Deny("User:"+p.a).DenyHosts().
+		Operations().ResourcePatternType(kadm.ACLPatternPrefixed))
 	must(p.t, err)
 	for _, r := range results {
 		must(p.t, r.Err)

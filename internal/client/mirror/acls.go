@@ -62,7 +62,7 @@ func (m *Mirror) addACLs(ctx context.Context) error {
 		return stopf("no ACL is copied until the source has replaced or removed one: %v", err)
 	}
 	for chunk := range slices.Chunk(missing, aclsAtOnce) {
-		added, failed := target.AddACLs(ctx, chunk)
+		added, failed := target.AddACLs(ctx, chunk, true) // a deny of the source must hold here too
 		if len(added) > 0 {
 			m.tell("copied %s", human.Plural(int64(len(added)), "ACL"))
 		}

@@ -24,7 +24,7 @@ func (w *world) allow(at *kgo.Client, user string, op kmsg.ACLOperation) {
 	w.ok((&operator.Cluster{Client: at}).AddACLs(w.ctx, []acl.Binding{{
 		Type: kmsg.ACLResourceTypeTopic, Pattern: kmsg.ACLResourcePatternTypePrefixed, Name: "t",
 		Principal: "User:" + user, Host: acl.Wildcard, Operation: op, Allow: true,
-	}}))
+	}}, false))
 }
 
 func (w *world) rights() (all []string) {

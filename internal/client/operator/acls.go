@@ -62,12 +62,18 @@ func CheckACLs(bindings []acl.Binding) error {
 }
 
 // AddACLs adds ACLs. It returns the ones that the cluster has now, also after an error. It adds none if
-// one cannot be enforced: the others could allow what that one denies.
-func (c *Cluster) AddACLs(ctx context.Context, bindings []acl.Binding) (added []acl.Binding, err error) {
+// one cannot be enforced: the others could allow what that one denies. Without force, the error is
+// POLICY_VIOLATION if they take a right that an owner needs.
+func (c *Cluster) AddACLs(ctx context.Context, bindings []acl.Binding, force bool) (added []acl.Binding, err error) {
 	if err := CheckACLs(bindings); err != nil {
 		return nil, err
 	}
 	req := kmsg.NewPtrCreateACLsRequest()
+	if force {
+		req.UnknownTags.Set(tagged.EvenIfNeeded, nil)
+	} else {
+		req.UnknownTags.Set(tagged.UnlessNeeded, nil)
+	}
 	for _, b := range bindings {
 		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
 			ResourceType: b.Type, ResourcePatternType: b.Pattern, ResourceName: b.Name,
@@ -89,8 +95,8 @@ func (c *Cluster) RemoveACLs(
 	ctx context.Context, bindings []acl.Binding, force bool,
 ) (removed []acl.Binding, err error) {
 	req := kmsg.NewPtrDeleteACLsRequest()
-	if !force {
-		req.UnknownTags.Set(tagged.UnlessNeeded, nil)
+	if force {
+		req.UnknownTags.Set(tagged.EvenIfNeeded, nil)
 	}
 	for _, b := range bindings {
 		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
@@ -102,11 +108,6 @@ func (c *Cluster) RemoveACLs(
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range resp.Results {
-		if r.ErrorCode == kerr.PolicyViolation.Code { // it is the same for all
-			return nil, kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
-		}
-	}
 	return sortOut("remove", bindings, resp.Results, func(r kmsg.DeleteACLsResponseResult) error {
 		return kafkaerr.FromCode(r.ErrorCode, r.ErrorMessage)
 	})
@@ -117,12 +118,16 @@ func sortOut[R any](action string, bindings []acl.Binding, results []R, errorOf 
 	if len(results) != len(bindings) {
 		return nil, errMismatch
 	}
+	var last error
 	for i, result := range results {
-		if err := errorOf(result); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s %q: %w", action, Sentence(bindings[i]), err))
-			continue
+		switch err := errorOf(result); {
+		case err == nil:
+			done = append(done, bindings[i])
+		case errors.Is(err, kerr.PolicyViolation) && last != nil && err.Error() == last.Error():
+			// A policy refuses the whole request, with one message.
+		default:
+			last, failed = err, errors.Join(failed, fmt.Errorf("%s %q: %w", action, Sentence(bindings[i]), err))
 		}
-		done = append(done, bindings[i])
 	}
 	return done, failed
 }

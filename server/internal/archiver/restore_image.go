@@ -40,7 +40,7 @@ func restoredImage(
 	}
 	image.Settings = empty.Settings
 	settings := maps.Clone(old.Settings[raft.NoNode])
-	if !hasArchive {
+	if settings.FitTo(len(nodes)); !hasArchive {
 		delete(settings, cluster.SettingBackup)
 	}
 	if len(settings) > 0 {

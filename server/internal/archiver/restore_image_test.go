@@ -26,3 +26,14 @@ func TestSchedulesAreRestoredOnlyWithTheirQueue(t *testing.T) {
 		t.Error("the backup's image has changed")
 	}
 }
+
+func TestRestoreDropsAReplicationFactorThatItsNodesCannotGive(t *testing.T) {
+	old := cluster.NewImage()
+	old.Settings[raft.NoNode] = cluster.Settings{"default.replication.factor": "3"}
+	for want, nodes := range map[string][]raft.NodeID{"": {1}, "3": {1, 2, 3}} {
+		image := restoredImage(old, func(*cluster.Topic) bool { return true }, nodes, false)
+		if got := image.Settings[raft.NoNode]["default.replication.factor"]; got != want {
+			t.Errorf("on %d nodes: %q, want %q", len(nodes), got, want)
+		}
+	}
+}

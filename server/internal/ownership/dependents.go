@@ -26,17 +26,18 @@ func (g *Registry) CheckDeletion(image *cluster.Image, user acl.Principal) error
 		user.Name, listThings(things), adoption(things))
 }
 
-// CheckRemoval returns an error if something that works now would be dormant without some ACLs.
-func (g *Registry) CheckRemoval(image *cluster.Image, bindings []acl.Binding) error {
+// CheckACLs returns an error if something that works now would be dormant with other ACLs.
+func (g *Registry) CheckACLs(image *cluster.Image, acls *acl.Set) error {
 	r := g.RuleAt(image)
 	after := &Rule{image: r.image, by: r.by, configs: r.configs}
-	after.by.Bindings = r.by.Bindings.Without(bindings...)
+	after.by.Bindings = acls
 	things := g.dependents(r, after, func(*owned.Thing) bool { return false })
 	if len(things) == 0 {
 		return nil
 	}
-	return fmt.Errorf("these ACLs are needed for %s, which could lose messages without them: add the new ACLs first, "+
-		"or %s, or delete them", listThings(things), adoption(things))
+	return fmt.Errorf("the broker needs these rights for %s, which could lose messages without them: add the new ACLs "+
+		"first, or %s, or delete them. To revoke the rights all the same, use --force, or deny them with Kafka's tools",
+		listThings(things), adoption(things))
 }
 
 // dependents returns the things that work by r and not by after, and those that also chooses. It leaves out

@@ -12,7 +12,7 @@ func TestWhoIsNeeded(t *testing.T) {
 	f := newFixture(t, "pay")
 	needed := func(user string) bool { return f.CheckDeletion(f.image, acl.User(user)) != nil }
 	neededRight := func(user string) bool {
-		return f.CheckRemoval(f.image, bindings(user, "pay", []kmsg.ACLOperation{read})) != nil
+		return f.CheckACLs(f.image, f.image.ACLs.Without(bindings(user, "pay", []kmsg.ACLOperation{read})...)) != nil
 	}
 	f.allow("ada", "pay", read)
 	f.allow("worker", "pay", read)

@@ -82,6 +82,8 @@ func (g *Registry) RuleAt(image *cluster.Image) *Rule {
 	}
 	r := &Rule{image: image, by: *g.config.Authorizer(), configs: g.config.Configs}
 	r.by.Bindings = image.ACLs
+	// The slip of one node must not make groups dormant.
+	r.by.AllowIfNone = r.by.AllowIfNone || g.config.Configs.ClusterAllowsEveryone(image)
 	g.latest.Store(r)
 	return r
 }
