@@ -91,7 +91,8 @@ type Host struct {
 	quiet       quietWrites
 	budget      *throttle.Disk // may be nil
 
-	used bool // HostConfig.Used, or the term store had terms at the start
+	claims chan NodeID // see Claims
+	used   bool        // HostConfig.Used, or the term store had terms at the start
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -159,6 +160,13 @@ func (h *Host) initEndpoint(c HostConfig) error {
 	h.endpoint = link.Endpoint{
 		Node: int32(h.node), Incarnation: incarnation, Cluster: h.cluster, Pool: &h.pool, Logger: h.logger,
 		Secure: c.Secure, EncodeError: encodeError, DecodeError: decodeError,
+	}
+	h.claims = make(chan NodeID)
+	h.endpoint.Claimed = func(by int32) {
+		select {
+		case h.claims <- NodeID(by):
+		default: // it calls again
+		}
 	}
 	if c.Identify != nil {
 		h.endpoint.Identify = func(nc net.Conn, node int32) error { return c.Identify(nc, NodeID(node)) }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"balsa/raft"
 	"balsa/server/config"
 	"balsa/server/internal/membership"
+	"balsa/server/internal/protection"
 	"balsa/server/partition"
 )
 
@@ -26,6 +28,7 @@ type founders struct {
 	dirs    [4]string // by id, like running and stops
 	running [4]*Server
 	stops   [4]func()
+	change  func(*config.Config) // may be nil
 }
 
 func withFounders(t *testing.T, test func(*founders)) {
@@ -37,19 +40,51 @@ func withFounders(t *testing.T, test func(*founders)) {
 	})
 }
 
+func (f *founders) settings(id int32) (platform.Platform, config.Config) {
+	c, p := config.Default(), platform.OS()
+	c.NodeID, c.DataDir, c.Listen, c.AdminListen = id, f.dirs[id], fmt.Sprint("127.0.0.1:", 100+id), ""
+	for peer := int32(1); peer <= 3; peer++ {
+		c.Peers = append(c.Peers, config.Peer{ID: peer, Address: fmt.Sprint("127.0.0.1:", peer)})
+	}
+	if f.change != nil {
+		f.change(&c)
+	}
+	p.Listen = f.listen
+	p.Dial = func(_ context.Context, _, address string) (net.Conn, error) { return f.dial(id, address) }
+	return p, c
+}
+
 // start starts nodes, and gives them time to do all that they can.
 func (f *founders) start(ids ...int32) {
 	for _, id := range ids {
-		c, p := config.Default(), platform.OS()
-		c.NodeID, c.DataDir, c.Listen, c.AdminListen = id, f.dirs[id], fmt.Sprint("127.0.0.1:", 100+id), ""
-		for peer := int32(1); peer <= 3; peer++ {
-			c.Peers = append(c.Peers, config.Peer{ID: peer, Address: fmt.Sprint("127.0.0.1:", peer)})
-		}
-		p.Listen = f.listen
-		p.Dial = func(_ context.Context, _, address string) (net.Conn, error) { return f.dial(id, address) }
+		p, c := f.settings(id)
 		f.running[id], f.stops[id] = launch(f.T, p, c)
 	}
 	time.Sleep(8 * time.Second)
+}
+
+// refusal starts a node as the daemon does, and returns the error with which it ends before it serves.
+func (f *founders) refusal(id int32) error {
+	p, c := f.settings(id)
+	s, err := NewOn(p, c, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
+	defer cancel()
+	if err = s.Run(ctx); s.stage.isReady() {
+		f.Errorf("node %d has served", id)
+	} else if errors.Is(err, ErrSettingsChanged) {
+		return f.refusal(id)
+	}
+	return err
+}
+
+// grown gives a node the settings of the manual's recipe, in which the others join node 1.
+func grown(c *config.Config) {
+	if c.Peers, c.PeerListen = nil, fmt.Sprint("127.0.0.1:", c.NodeID); c.NodeID > 1 {
+		c.Join = "127.0.0.1:1"
+	}
 }
 
 func (f *founders) stop(ids ...int32) {
@@ -87,6 +122,43 @@ func TestClusterIsFoundedOnlyByAllItsPeers(t *testing.T) {
 		f.dirs = volumes
 		f.start(1)
 		f.want(1, "")
+	})
+}
+
+func TestFirstNodeOfAGrownClusterBeginsNoOther(t *testing.T) {
+	withFounders(t, func(f *founders) {
+		f.change = grown
+		f.start(1)
+		f.start(2, 3)
+		f.stop(1)
+		volume := f.dirs[1]
+		f.dirs[1] = f.TempDir()
+		for range 2 {
+			if err := f.refusal(1); err == nil || !strings.Contains(err.Error(), "If the volume is missing") {
+				f.Fatalf("without its volume: %v", err)
+			}
+		}
+		f.dirs[1] = volume
+		f.start(1)
+		f.want(1, "")
+	})
+}
+
+func TestJoinerThatCannotFollowItsClusterDoesNotRegister(t *testing.T) {
+	withFounders(t, func(f *founders) {
+		archive := f.TempDir()
+		f.change = func(c *config.Config) { grown(c); c.ArchiveLocation, c.Backup = archive, true }
+		f.start(1)
+		f.change = grown
+		if err := f.refusal(2); !errors.Is(err, protection.ErrNoArchive) {
+			f.Errorf("got %v, want ErrNoArchive", err)
+		}
+		if n := len(f.running[1].Image().Brokers); n != 1 {
+			f.Fatalf("the cluster has %d brokers", n)
+		}
+		f.change = func(c *config.Config) { grown(c); c.ArchiveLocation = archive }
+		f.start(2)
+		f.want(2, "")
 	})
 }
 

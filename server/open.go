@@ -247,15 +247,16 @@ func (s *Server) openBackground() error {
 		Logger:   s.logger,
 	})
 	s.members = membership.New(membership.Config{
-		Node:     s.identity,
-		Host:     s.host,
-		Peers:    s.peers,
-		Metadata: s.metadata,
-		Replicas: s.manager,
-		Nodes:    s.nodes,
-		Watch:    s.machine.Watch,
-		Control:  s.controller.Do,
-		Serving:  s.stage.isReady,
+		Node:      s.identity,
+		Host:      s.host,
+		Peers:     s.peers,
+		Metadata:  s.metadata,
+		Replicas:  s.manager,
+		Nodes:     s.nodes,
+		Watch:     s.machine.Watch,
+		Control:   s.controller.Do,
+		Serving:   s.stage.isReady,
+		JoinsWith: s.joinsWith,
 	})
 	s.reporter = nodes.NewReporter(nodes.Config{
 		Table: s.nodes, Peers: s.peers, Replicas: s.leaders.OwnReplicas, LeadsAny: s.leaders.LeadsAny,

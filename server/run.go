@@ -32,6 +32,7 @@ type stages struct {
 	hasAdmin   chan struct{} // closed when createAdmin has ended
 	hasInitial chan struct{} // closed when createInitial has ended
 	ready      chan struct{} // closed when the broker serves clients
+	unfit      chan error    // see joinsWith
 	refusing   atomic.Bool   // see refuseWhileStarting
 
 	definitions      *rabbitmq.Plan // nil without config.AMQPDefinitions
@@ -75,10 +76,13 @@ func (s *Server) Run(ctx context.Context) error {
 	})
 	var changed error
 	wg.Go(func() {
-		s.stage.whenReady(background, func(ctx context.Context) {
-			changed = s.protections.Watch(ctx, s.machine.Watch)
-			refuse()
-		})
+		select {
+		case changed = <-s.stage.unfit:
+		case <-s.stage.ready:
+			changed = s.protections.Watch(background, s.machine.Watch)
+		case <-background.Done():
+		}
+		refuse()
 	})
 	err := s.serve(serving, background, asked)
 

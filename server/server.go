@@ -157,6 +157,7 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 	s.frontEnds.descriptors = resources.DivideDescriptors(resources.DescriptorLimit())
 	s.frontEnds.descriptors.Warn(resources.DescriptorLimit(), c.MaxConnections, logger)
 	s.stage.joined, s.frontEnds.failed = make(chan struct{}), make(chan error, 1)
+	s.stage.unfit = make(chan error, 1)
 	s.stage.definitions, s.stage.triedDefinitions = definitions, make(chan struct{})
 	s.machine.Observe(s.guard.logins)
 	s.bounds = s.newBounds()

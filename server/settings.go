@@ -26,11 +26,25 @@ func WithProtections(p platform.Platform, c config.Config) (config.Config, error
 	return c, err
 }
 
-// Remembers reports whether the cluster keeps its value of the setting with this name if a node does not set it.
-func Remembers(name string) bool { return cluster.IsClusterSetting(name) || protection.Is(name) }
+// Remembers reports whether leaving out the setting with this name differs from setting its default.
+func Remembers(name string) bool {
+	return cluster.IsClusterSetting(name) || protection.Is(name) || protection.IsTLS(name)
+}
 
 // IsProtection reports whether the setting with this name protects a node, as secure does.
 func IsProtection(name string) bool { return protection.Is(name) }
+
+// joinsWith reports whether this node can join a cluster with these settings as it runs. Otherwise it ends Run.
+func (s *Server) joinsWith(ofCluster cluster.Settings) bool {
+	err := s.protections.Join(ofCluster)
+	if err != nil {
+		select {
+		case s.stage.unfit <- err:
+		default:
+		}
+	}
+	return err == nil
+}
 
 // followSettings compares this node's settings with those of the cluster, once the node is registered.
 func (s *Server) followSettings(ctx context.Context) error {

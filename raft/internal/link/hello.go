@@ -166,6 +166,9 @@ func (in *Inbound) admit(h Hello) error {
 		}
 	}
 	if own := e.Cluster(); own != "" && h.Cluster != "" && h.Cluster != own {
+		if h.To == e.Node && h.Incarnation != Anonymous && e.Claimed != nil {
+			e.Claimed(h.From)
+		}
 		// The metadata and the coordinator shards have the same ids in every cluster. Without this
 		// check one cluster could overwrite the logs of another.
 		return fmt.Errorf("node %d has the data of cluster %s, but node %d that of cluster %s",

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"balsa/internal/timers"
 	"balsa/raft"
@@ -78,6 +79,9 @@ func (n *Node) namedOthers() []string {
 func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error {
 	n := m.node
 	own, others := n.identity.ClusterID, n.namedOthers()
+	if len(others) == 0 && n.settings.HasPeers() {
+		return m.watchClaims(ctx, asked)
+	}
 	if own == "" || len(others) == 0 { // a new directory belongs to no cluster yet
 		close(asked)
 		return nil
@@ -114,6 +118,32 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 			return nil
 		}
 	}
+}
+
+// watchClaims is WatchCluster for a node whose settings name no other. The first node of a cluster that has
+// grown has such settings, so without its volume it begins a new cluster. Only its peers can tell.
+func (m *Members) watchClaims(ctx context.Context, asked chan<- struct{}) error {
+	n, called := m.node, time.After(raft.ClaimTime)
+	for len(m.metadata.Members()) <= 1 {
+		select {
+		case by := <-m.host.Claims():
+			if len(m.metadata.Members()) <= 1 {
+				return fmt.Errorf("data directory %s is that of a single node, but node %d of another cluster takes "+
+					"node %d for its peer. If the volume is missing, mount it. If its data is lost, empty the "+
+					"directory, and start with --join. To run alone, leave out --peer-listen",
+					n.settings.DataDir, by, n.id)
+			}
+		case <-called:
+			close(asked)
+			asked = nil
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	if asked != nil {
+		close(asked)
+	}
+	return nil
 }
 
 // Foreign reports whether WatchCluster lets the node wait, because its peers belong to another cluster.

@@ -68,6 +68,8 @@ type joinAnswer struct {
 	Founders tokens `json:"founders,omitempty"`
 	// Unheard says that the broker hears no process of the caller's node. It is only sent in answer to Ask.
 	Unheard bool `json:"unheard,omitempty"`
+	// Settings are those of the cluster. They are only sent in answer to Ask.
+	Settings cluster.Settings `json:"settings,omitempty"`
 	answer05
 }
 
@@ -107,6 +109,8 @@ type joins struct {
 	leader   func() raft.NodeID // of the metadata group
 	members  func() []raft.Member
 	founding *founding
+	// joinsWith is Config.JoinsWith, until it has agreed. It is nil for a node that is a member.
+	joinsWith func(cluster.Settings) bool
 	// fromBackup says that a restore has made this node, and so its cluster.
 	fromBackup bool
 	advice     string // for the log, while no broker accepts; may be empty
@@ -131,6 +135,7 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		// The image of a starting node may still be empty.
 		answer.Registered = answer.Registered || awaited || j.lastSaved().Peers[r.Node] != ""
 		answer.Unheard = !j.host.Alive(r.Node)
+		answer.Settings = image.Settings[raft.NoNode]
 		j.founding.answer(r.Node, &answer)
 		return answer, nil
 	case r.Unasked:
@@ -215,7 +220,13 @@ func (j *joins) run(ctx context.Context, done func() bool) {
 func (j *joins) askSeeds(ctx context.Context) {
 	request := joinRequest{Version: joinVersion, Node: j.node, PeerAddress: j.address, ClusterID: j.cluster()}
 	for _, seed := range j.seeds {
-		answer, err := peer.CallAddress(ctx, j.dialer, seed, j.node, joinService, request)
+		var answer joinAnswer
+		err := j.checkSettings(ctx, seed, request)
+		if errors.Is(err, errOtherSettings) {
+			return
+		} else if err == nil {
+			answer, err = peer.CallAddress(ctx, j.dialer, seed, j.node, joinService, request)
+		}
 		if err == nil {
 			err = j.learn(answer)
 		}
@@ -230,6 +241,25 @@ func (j *joins) askSeeds(ctx context.Context) {
 			j.logger.Warn("cannot join the cluster yet, will try again", "reason", problem)
 		}
 	}
+}
+
+var errOtherSettings = errors.New("the cluster has other settings")
+
+// checkSettings asks a broker for the cluster's settings, before this node makes itself known there.
+func (j *joins) checkSettings(ctx context.Context, seed string, question joinRequest) error {
+	if j.joinsWith == nil {
+		return nil
+	}
+	question.Ask = true
+	answer, err := peer.CallAddress(ctx, j.dialer, seed, j.node, joinService, question)
+	switch own := j.cluster(); {
+	case err != nil || len(answer.Settings) == 0 || own != "" && own != answer.ClusterID:
+		return err
+	case !j.joinsWith(answer.Settings):
+		return errOtherSettings
+	}
+	j.joinsWith = nil
+	return nil
 }
 
 // learn stores the addresses of the cluster's brokers.

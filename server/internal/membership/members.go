@@ -29,6 +29,8 @@ type Config struct {
 	Control func(context.Context, kmsg.Request) (kmsg.Response, error)
 	// Serving reports whether the broker serves clients.
 	Serving func() bool
+	// JoinsWith reports whether the broker may join a cluster with these settings.
+	JoinsWith func(cluster.Settings) bool
 }
 
 // Members keeps the members of the cluster and of its Raft groups up to date.
@@ -69,6 +71,9 @@ func New(c Config) *Members {
 		members:     c.Metadata.Members,
 		founding:    &n.founding,
 		logger:      n.logger,
+	}
+	if n.Joining() {
+		m.joins.joinsWith = c.JoinsWith
 	}
 	if n.SkippedRestore() {
 		m.joins.advice = SkippedRestoreAdvice

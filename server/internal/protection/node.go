@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"sync"
 
 	"balsa/internal/platform"
 	"balsa/log/vfs"
@@ -28,7 +29,9 @@ type stored struct {
 	Cluster cluster.Settings `json:"cluster"`
 	// Opened says that the node has had secure: false at some start.
 	Opened bool `json:"opened,omitzero"`
-	// Pending has the node's other cluster settings by name, for as long as the cluster does not remember any.
+	// TLS names the tlsSettings that the node has had at its last start.
+	TLS []string `json:"tls,omitempty"`
+	// Pending has the node's other cluster settings by name, until the cluster remembers them.
 	Pending map[string]jsontext.Value `json:"pending,omitzero"`
 }
 
@@ -41,8 +44,11 @@ type Node struct {
 	config   config.Config // as it runs
 	inEffect cluster.Settings
 	opened   bool
+	tls      []string
 	pending  map[string]jsontext.Value
-	text     []byte // of the file
+
+	mu   sync.Mutex // guards text, and serializes the writes of the file
+	text []byte
 }
 
 // Open reads the protections that a data directory remembers, and gives them to the configuration. It writes
@@ -75,6 +81,9 @@ func Open(fsys vfs.FS, c *config.Config) (*Node, error) {
 	if err := apply(c, n.Declared, n.inEffect); err != nil {
 		return nil, err
 	}
+	if n.tls, err = checkTLS(c, before.TLS); err != nil {
+		return nil, err
+	}
 	n.config = *c
 	return n, nil
 }
@@ -91,11 +100,22 @@ func (n *Node) Start(image *cluster.Image) error {
 	return n.Follow(image)
 }
 
-// Follow stores the protections of an image. The error is ErrChanged if the node must not go on as it is. It
-// is not safe for concurrent use.
+// Follow stores the protections of an image that has this process's registration. The error is ErrChanged if
+// the node must not go on as it is.
 func (n *Node) Follow(image *cluster.Image) error {
-	next := stored{Node: n.Declared, Cluster: only(image.Settings[raft.NoNode]), Opened: n.opened}
-	if !image.Remembers() {
+	return n.store(image.Settings[raft.NoNode], !image.Remembers())
+}
+
+// Join is Follow for the settings of a cluster that the node is about to join. A node that cannot follow them
+// must not register, or it would get replicas that it never opens.
+func (n *Node) Join(ofCluster cluster.Settings) error { return n.store(ofCluster, true) }
+
+// store writes the file if it changes. pending says that the cluster does not have this node's settings yet.
+func (n *Node) store(ofCluster cluster.Settings, pending bool) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	next := stored{Node: n.Declared, Cluster: only(ofCluster), Opened: n.opened, TLS: n.tls}
+	if pending {
 		next.Pending = n.pending
 	}
 	text, err := json.Marshal(next, json.Deterministic(true))
@@ -148,10 +168,10 @@ func (n *Node) checkUndecided(image *cluster.Image) error {
 	return nil
 }
 
-// Restore gives a restored data directory the protections of its metadata. A backup of an earlier release has
-// no cluster settings, so the directory remembers those of the restore.
+// Restore gives a restored data directory the protections of its metadata. The restore has judged by its own
+// settings, so the directory remembers them until the node has declared them.
 func Restore(fsys vfs.FS, c *config.Config, image *cluster.Image) error {
-	n := Node{fs: fsys, config: *c, pending: pendingOf(c)}
-	n.inEffect = inEffect(nil, image.Settings[raft.NoNode])
-	return n.Follow(image)
+	n := Node{Declared: declare(*c, nil), fs: fsys, config: *c, pending: pendingOf(c)}
+	n.inEffect = inEffect(n.Declared, image.Settings[raft.NoNode])
+	return n.Join(image.Settings[raft.NoNode])
 }

@@ -9,7 +9,8 @@ import (
 	"balsa/server/config"
 )
 
-// A cluster below cluster.ReleaseLevel remembers no settings. This file lets each of its nodes remember its own.
+// A node remembers its own cluster settings until its cluster does: below cluster.ReleaseLevel, and between a
+// restore and the first start.
 
 // pendingOf returns the cluster settings that a configuration sets, except the protections.
 func pendingOf(c *config.Config) map[string]jsontext.Value {

@@ -107,6 +107,23 @@ func TestLostLogin(t *testing.T) {
 	}
 }
 
+func TestLostTLS(t *testing.T) {
+	for setting, lose := range map[string]func(*config.Config){
+		"tls-cert":        func(c *config.Config) { c.TLSCert = "" },
+		"tls-client-auth": func(c *config.Config) { c.TLSClientAuth = config.ClientAuthNone },
+	} {
+		full := func(c *config.Config) { scram(c); c.TLSCert, c.TLSClientAuth = "cert.pem", config.ClientAuthRequired }
+		lost := func(c *config.Config) { full(c); lose(c) }
+		m := newMachine(t, nil)
+		m.want(full, asksForLogin)
+		if _, err := m.start(lost); !errors.Is(err, ErrLostTLS) {
+			t.Errorf("without %s: got %v, want ErrLostTLS", setting, err)
+		}
+		m.want(func(c *config.Config) { lost(c); c.Explicit = []string{setting} }, asksForLogin)
+		m.want(lost, asksForLogin)
+	}
+}
+
 func TestDataOfAnEarlierRelease(t *testing.T) {
 	for name, fill := range map[string]func(*cluster.Image){
 		"users": func(img *cluster.Image) { img.SCRAM["u"] = nil },
@@ -137,6 +154,16 @@ func TestRestoredNodeStartsSecure(t *testing.T) {
 	if _, err := Open(m.fs, &c); err != nil || !c.Secure {
 		t.Errorf("%v: secure is %v", err, c.Secure)
 	}
+}
+
+func TestSettingsOfARestoreHoldAtTheFirstStart(t *testing.T) {
+	m, c := newMachine(t, nil), config.Default()
+	m.image.Features[cluster.FeatureRelease] = cluster.ReleaseLevel
+	c.RetentionMs, c.Secure = -1, true
+	if err := Restore(m.fs, &c, m.image); err != nil {
+		t.Fatal(err)
+	}
+	m.want(nil, func(c *config.Config) bool { return c.RetentionMs == -1 && c.Secure })
 }
 
 func TestStandingLineIsNoConsent(t *testing.T) {

@@ -18,6 +18,11 @@ type GivenValue struct {
 	place string // "balsa.yaml, line 3"
 }
 
+// isVariable reports whether the value is from the environment.
+func (v GivenValue) isVariable() bool {
+	return strings.HasPrefix(v.place, "BALSA_") || strings.HasPrefix(v.place, "KAFKA_")
+}
+
 // MergeSettings returns the configuration that the [Sources] make.
 func MergeSettings(fromFile map[string]GivenValue, environ []string, flags map[string]any) (config.Config, error) {
 	sources, err := GatherSources(fromFile, environ, flags)

@@ -17,3 +17,11 @@ func TestMisspeltVariableOfAClient(t *testing.T) {
 		t.Errorf("got %q", said.String())
 	}
 }
+
+func TestEmptyVariableErasesNoProtection(t *testing.T) {
+	file := map[string]GivenValue{"oauth-issuer": {"https://id", "balsa.yaml, line 1"}}
+	c, err := MergeSettings(file, []string{"BALSA_OAUTH_ISSUER="}, nil)
+	if err != nil || c.OAuthIssuer != "https://id" {
+		t.Errorf("the issuer is %q: %v", c.OAuthIssuer, err)
+	}
+}

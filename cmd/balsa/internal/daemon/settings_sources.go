@@ -5,7 +5,6 @@ import (
 	"net"
 	"reflect"
 	"slices"
-	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/server"
@@ -73,8 +72,7 @@ func (s *Sources) isSet(name string) bool {
 	field, _ := settingField(name)
 	return slices.ContainsFunc(s.ranked, func(source source) bool {
 		v, ok := source[name]
-		variable := v.place == strings.ToUpper(v.place)
-		return ok && v.Value != nil && (v.Value != "" || field.Type.Kind() == reflect.String && !variable)
+		return ok && v.Value != nil && (v.Value != "" || field.Type.Kind() == reflect.String && !v.isVariable())
 	})
 }
 
@@ -153,6 +151,9 @@ func (s *Sources) Merge() (config.Config, error) {
 		for _, name := range SettingNames() {
 			entry, ok := source[name]
 			if !ok || name == "listen" && entry.Value == "" && s.text("listeners") != "" {
+				continue
+			}
+			if entry.Value == "" && entry.isVariable() && server.Remembers(name) { // as Compose passes an unset one
 				continue
 			}
 			settings[name] = entry

@@ -1,0 +1,48 @@
+package protection
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"balsa/server/config"
+)
+
+// Certificates differ between nodes, so the cluster does not remember them. But a node remembers that its
+// logins have had TLS.
+
+// tlsSetting is a setting whose loss sends passwords in clear, or stops asking for a certificate.
+type tlsSetting struct {
+	name, off string
+	isOn      func(*config.Config) bool
+}
+
+var tlsSettings = []tlsSetting{
+	{"tls-cert", `""`, func(c *config.Config) bool { return c.TLSCert != "" || c.Secure }},
+	{"tls-client-auth", config.ClientAuthNone, func(c *config.Config) bool {
+		return c.TLSClientAuth == config.ClientAuthRequired
+	}},
+}
+
+// IsTLS reports whether a node remembers that it has had the setting with this name.
+func IsTLS(name string) bool {
+	return slices.ContainsFunc(tlsSettings, func(s tlsSetting) bool { return s.name == name })
+}
+
+// ErrLostTLS means that a node has lost a setting that protected its logins.
+var ErrLostTLS = errors.New("this node's logins would be less protected than at its last start")
+
+// checkTLS returns the tlsSettings that are on, or ErrLostTLS if one of those before is now absent.
+func checkTLS(c *config.Config, before []string) (now []string, err error) {
+	opens := c.Sets("secure") && !c.Secure
+	for _, s := range tlsSettings {
+		switch {
+		case !c.HasLogins():
+		case s.isOn(c):
+			now = append(now, s.name)
+		case slices.Contains(before, s.name) && !c.Sets(s.name) && len(c.Listeners) == 0 && !opens:
+			return nil, fmt.Errorf("%w: it has had %s. Set that again, or set it to %s", ErrLostTLS, s.name, s.off)
+		}
+	}
+	return now, nil
+}
