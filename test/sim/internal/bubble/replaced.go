@@ -13,7 +13,8 @@ import (
 func (w *World) keepOldMachine(n *node) {
 	old := w.newNode(n.id)
 	old.name, old.disk, old.machine.ended = fmt.Sprint("old", n.id), n.copyDisk("old"), old.endedAsReplaced
-	n.replaced.Store(old) // without --join, with which it would take the place of its replacement back
+	old.joins.Store(false) // with --join it would take the place of its replacement back
+	n.replaced.Store(old)
 }
 
 // copyDisk returns a copy of a node's disk, which must not change meanwhile.
