@@ -5,6 +5,7 @@ package kubernetes
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,7 +42,7 @@ func TestSecureCluster(t *testing.T) {
 
 	t.Log("a node withdraws, because a file of its volume is gone; then the volume is lost")
 	o.writing(func() {
-		r.must(r.balsa("balsa-0", "profile remove /var/lib/balsa/stable.db")) // the image has no rm
+		r.removeFile("balsa-0", "stable.db")
 		r.await("failed liveness probe", func() (string, error) { return r.kubectl("events --for pod/balsa-0") })
 		r.loseVolume("balsa-0")
 		r.healthy("balsa-0", 3)
@@ -119,21 +120,29 @@ func TestOpenCluster(t *testing.T) {
 	r.says("a\nb\n")(r.balsa("balsa-2", "consume orders --exit"))
 }
 
-// TestValuesOfTheLastRelease upgrades from that release's chart. Its nodes have made their own CA, and one
-// has joined.
-func TestValuesOfTheLastRelease(t *testing.T) {
-	t.Parallel()
-	r := newRelease(t)
+// chartOf returns the folder with the chart of a release.
+func (r *release) chartOf(version string) string {
+	r.Helper()
 	text, err := os.ReadFile("../compat/releases")
 	words := strings.Fields(r.must(string(text), err))
-	files := r.must(output(t.Context(), "", "git", "-C", "../..", "archive", words[len(words)-2], "deploy/helm"))
-	dir, current := t.TempDir(), r.chart
-	r.must(output(t.Context(), files, "tar", "-x", "-C", dir))
+	commit, dir := words[slices.Index(words, version)-1], r.TempDir()
+	files := r.must(output(r.Context(), "", "git", "-C", "../..", "archive", commit, "deploy/helm"))
+	r.must(output(r.Context(), files, "tar", "-x", "-C", dir))
+	return filepath.Join(dir, "deploy/helm/balsa")
+}
+
+// TestValuesOfEarlierReleases upgrades from the chart of 0.5, whose nodes have made their own CA. Then others join.
+func TestValuesOfEarlierReleases(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	current := r.chart
 	version := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(current), "balsa-"), "-chart.tgz")
 
-	r.chart = filepath.Join(dir, "deploy/helm/balsa")
+	r.chart = r.chartOf("0.5")
 	r.must(r.install("{nodes: 1, settings: {secure: true}}", "--set image.tag="+version+wait))
 	r.must(r.kubectlWith("a\nb\n", "exec -i balsa-0 -- balsa produce orders"))
+	r.chart = r.chartOf("0.6")
+	r.must(r.upgrade(wait))
 	r.chart = current
 	r.says("CA is in no Secret")(r.upgrade(wait))
 	r.says("NotFound")(r.kubectl("get secret balsa-admin"))

@@ -178,6 +178,20 @@ func (r *release) loseVolume(pod string) {
 	})
 }
 
+// removeFile deletes a file of a pod's volume. The image has no rm, so that happens on the pod's machine: a
+// container of kind, or this one.
+func (r *release) removeFile(pod, name string) {
+	r.Helper()
+	volume := r.must(r.kubectl("get pvc data-" + pod + " -o jsonpath={.spec.volumeName}"))
+	folder := r.must(r.kubectl("get pv " + volume + " -o jsonpath={.spec.local.path}{.spec.hostPath.path}"))
+	command := []string{"rm", filepath.Join(folder, name)}
+	if strings.HasPrefix(os.Getenv("CONTEXT"), "kind-") {
+		machine := r.must(r.kubectl("get pod " + pod + " -o jsonpath={.spec.nodeName}"))
+		command = append([]string{"docker", "exec", machine}, command...)
+	}
+	r.must(output(r.Context(), "", command...))
+}
+
 // uninstall deletes the release and the volumes of its nodes.
 func (r *release) uninstall() {
 	r.Helper()
