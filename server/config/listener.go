@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
@@ -47,6 +48,12 @@ type Listener struct {
 	// Cert, Key and ClientCA are files of this listener, in place of the settings tls-cert, tls-key
 	// and tls-client-ca.
 	Cert, Key, ClientCA string
+}
+
+// IsLoopback reports whether only the node's own machine or container can reach the listener.
+func (l *Listener) IsLoopback() bool {
+	host, _, _ := net.SplitHostPort(l.Address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 // TLS reports whether connections to the listener are encrypted.

@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 
@@ -171,10 +170,7 @@ func apply(c *config.Config, declared, values cluster.Settings) error {
 
 // asksForLogin reports whether a node has logins, and a stranger on the network cannot do everything.
 func asksForLogin(c *config.Config) bool {
-	open := func(l config.Listener) bool {
-		host, _, _ := net.SplitHostPort(l.Address)
-		return !l.Authenticates() && host != "localhost" && !net.ParseIP(host).IsLoopback()
-	}
+	open := func(l config.Listener) bool { return !l.Authenticates() && !l.IsLoopback() }
 	listeners := c.ClientListeners()
 	hasLogin := slices.ContainsFunc(listeners, func(l config.Listener) bool { return l.Authenticates() })
 	return hasLogin && (c.Secure || c.Authorize || !slices.ContainsFunc(listeners, open))

@@ -95,12 +95,6 @@ func (p listenerProtection) somewhere() protection {
 	return p.on(func(*config.Listener) bool { return false })
 }
 
-// isLoopback reports whether only the container itself can reach a listener.
-func isLoopback(l *config.Listener) bool {
-	host, _, _ := net.SplitHostPort(l.Address)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
 func portOf(l *config.Listener) string {
 	_, port, _ := net.SplitHostPort(l.Address)
 	return port
@@ -122,7 +116,7 @@ func protectedPeers() protection {
 
 // frontEndLogins is met if the ports for AMQP, SQS and HTTP ask other machines for a password.
 func frontEndLogins() protection {
-	anonymous := func(l config.Listener) bool { return !l.Authenticates() && !isLoopback(&l) }
+	anonymous := func(l config.Listener) bool { return !l.Authenticates() && !l.IsLoopback() }
 	return protection{"authentication", "set BALSA_SECURE=true, and create the user", func(c *config.Config) bool {
 		return c.Authorize || c.Secure || !slices.ContainsFunc(c.ClientListeners(), anonymous)
 	}}

@@ -30,7 +30,7 @@ func (k *kafkaVariables) demands() (all []demand) {
 				place = l.authPlace
 			}
 			all = append(all, demand{place, p.on(func(own *config.Listener) bool {
-				return own.Name == l.Name || !isLoopback(own) && (everywhere || portOf(own) == portOf(&l.Listener))
+				return own.Name == l.Name || !own.IsLoopback() && (everywhere || portOf(own) == portOf(&l.Listener))
 			})})
 		}
 	}

@@ -25,7 +25,7 @@ func otherDemand(name, value string) (p protection, ok bool) {
 	case "ALLOW_PLAINTEXT_LISTENER":
 		p := logins()
 		p.has = func(l *config.Listener) bool { return l.TLS() || l.SASL() }
-		return p.on(func(l *config.Listener) bool { return !isLoopback(l) }), !isOn
+		return p.on(func(l *config.Listener) bool { return !l.IsLoopback() }), !isOn
 	}
 	return protection{}, false
 }
