@@ -19,10 +19,10 @@ type Gap struct {
 // confirmDelay is how long a point may take to be confirmed, and to appear in a lease.
 const confirmDelay = 5 * Period
 
-// confirmedSpans returns the spans that any node has confirmed, in order. There are none in an
-// abandoned timeline, and none if a release without leases has gone on.
+// confirmedSpans returns the spans that any node has confirmed, in order. There are none if a
+// release without leases has gone on.
 func (r *Reader) confirmedSpans(ctx context.Context) (spans []lease.Span, err error) {
-	var all []lease.Span
+	all := slices.Clone(r.abandoned)
 	var last int64
 	for _, head := range r.heads {
 		all, last = append(all, head.Confirmed...), max(last, head.Last)
@@ -30,20 +30,32 @@ func (r *Reader) confirmedSpans(ctx context.Context) (spans []lease.Span, err er
 	if len(all) == 0 {
 		return nil, nil
 	}
-	if n, err := r.newest(ctx, kindEntries, Latest); err != nil || n.time > last+clockSlack.Milliseconds() {
+	n, err := r.newest(ctx, kindEntries, Latest)
+	if err != nil || len(r.abandoned) == 0 && n.time > last+clockSlack.Milliseconds() {
 		return nil, err
 	}
 	slices.SortFunc(all, func(a, b lease.Span) int { return cmp.Compare(a.From, b.From) })
 	for _, s := range all {
 		switch k := len(spans) - 1; {
 		case s.To > time.Now().Add(clockSlack).UnixMilli(): // by a clock that was ahead
-		case k >= 0 && s.From <= spans[k].To+Period.Milliseconds():
+		case k >= 0 && s.From <= spans[k].To+lease.SpanGap.Milliseconds():
 			spans[k].To = max(spans[k].To, s.To)
 		default:
-			spans = append(spans, s)
+			spans = append(spans, lease.Span{From: s.From, To: s.To})
 		}
 	}
 	return spans, nil
+}
+
+// isConfirmed reports whether some node is known to have confirmed the round at a time.
+func (r *Reader) isConfirmed(round int64) bool {
+	has := func(s lease.Span) bool { return s.Each && s.From <= round && round <= s.To }
+	for _, head := range r.heads {
+		if slices.ContainsFunc(head.Confirmed, has) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(r.abandoned, has)
 }
 
 // Gaps returns the gaps after the first confirmed point. The last one has no end.

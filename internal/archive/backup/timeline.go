@@ -126,3 +126,19 @@ func headsIn(leases []*lease.Lease, t Timeline) map[raft.NodeID]*lease.Progress 
 	}
 	return heads
 }
+
+// abandonedBetween returns the spans that were confirmed between the beginnings of two timelines.
+func abandonedBetween(leases []*lease.Lease, from, to int64) (spans []lease.Span) {
+	for _, l := range leases {
+		if l.Backup == nil {
+			continue
+		}
+		for _, s := range l.Backup.Abandoned {
+			if from <= s.From && s.From < to {
+				s.To = min(s.To, to-1)
+				spans = append(spans, s)
+			}
+		}
+	}
+	return spans
+}

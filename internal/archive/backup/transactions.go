@@ -69,7 +69,7 @@ func (r *Reader) lastEven(ctx context.Context, point int64, image *cluster.Image
 		} else if err != nil {
 			return 0, err
 		}
-		even := slices.ContainsFunc(spans, func(s lease.Span) bool {
+		even := r.isConfirmed(round.time) || slices.ContainsFunc(spans, func(s lease.Span) bool {
 			return s.From == round.time || round.time <= s.To && s.To <= at
 		})
 		if !even {

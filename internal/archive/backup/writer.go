@@ -24,7 +24,7 @@ import (
 
 // Period is the time between two rounds. A restore leaves out the last round, which some nodes may
 // not have finished. So it loses two periods and the time of an upload at most.
-const Period = 3 * time.Second
+const Period = lease.Period
 
 // Config configures a Writer. All fields are required.
 type Config struct {

@@ -14,6 +14,8 @@ type Progress struct {
 	// Confirmed has the spans in which the node has found the backup whole for the entire cluster,
 	// the oldest first. By them a reader tells an idle cluster from one that could not write.
 	Confirmed []Span `json:"confirmed,omitempty"`
+	// Abandoned has the confirmed spans of earlier timelines, the oldest first.
+	Abandoned []Span `json:"abandoned,omitempty"`
 	// Objects are the base names of the node's latest objects. By them a reader notices that the
 	// store has lost the end of the backup.
 	Objects []string `json:"objects,omitempty"`
@@ -23,10 +25,14 @@ type Progress struct {
 type Span struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
+	// Each says that each round in the span was confirmed. Otherwise some may have been skipped.
+	Each bool `json:"each,omitempty"`
 }
 
 const (
-	// SpanGap is the longest time between two points of one span. A change of leaders skips some.
+	// Period is the time between two rounds of the backup.
+	Period = 3 * time.Second
+	// SpanGap is the longest time between two points that is no gap. A change of leaders skips some.
 	SpanGap  = 9 * time.Second
 	maxSpans = 64
 )
@@ -40,23 +46,25 @@ func (p *Progress) Point() int64 {
 }
 
 // Confirm makes a point the last one. It allocates a new slice. If there are too many spans, it
-// joins the two that are closest.
+// joins the two that are closest, but not the last.
 func (p *Progress) Confirm(point int64) {
 	// Later spans are those of a clock that was ahead.
 	spans := slices.DeleteFunc(slices.Clone(p.Confirmed), func(s Span) bool { return s.From > point })
-	if last := len(spans) - 1; last >= 0 && point-spans[last].To <= SpanGap.Milliseconds() {
+	switch last := len(spans) - 1; {
+	case last >= 0 && point <= spans[last].To,
+		last >= 0 && spans[last].Each && point-spans[last].To <= Period.Milliseconds():
 		spans[last].To = point
-	} else {
-		spans = append(spans, Span{point, point})
+	default:
+		spans = append(spans, Span{point, point, true})
 	}
 	if len(spans) > maxSpans {
 		closest := 1
-		for i := 2; i < len(spans); i++ {
+		for i := 2; i < len(spans)-1; i++ {
 			if spans[i].From-spans[i-1].To < spans[closest].From-spans[closest-1].To {
 				closest = i
 			}
 		}
-		spans[closest-1].To = spans[closest].To
+		spans[closest-1].To, spans[closest-1].Each = spans[closest].To, false
 		spans = slices.Delete(spans, closest, closest+1)
 	}
 	p.Confirmed = spans

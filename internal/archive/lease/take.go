@@ -24,6 +24,8 @@ func (h *Holder) take(ctx context.Context, l *Lease) error {
 			h.Publish(false, func(p *Progress) { p.Confirmed = l.Backup.Confirmed })
 		}
 		h.disk.note(l.Version) // so that many failed starts do not push it out
+	} else if err := h.keepAbandoned(ctx); err != nil {
+		return err
 	}
 	if !h.Backup { // its objects may be deleted by hand now
 		h.Publish(false, func(p *Progress) { *p = Progress{Confirmed: p.Confirmed} })
@@ -107,4 +109,18 @@ func (h *Holder) deleteObjects(ctx context.Context, kept []string, kinds ...stri
 			_ = h.Store.Plain.Delete(ctx, LeasesFolder+"/"+name)
 		}
 	}
+}
+
+// keepAbandoned takes the confirmed spans over from the node's lease in an earlier timeline, which the next
+// write replaces. A restore to that timeline needs them to keep transactions whole.
+func (h *Holder) keepAbandoned(ctx context.Context) error {
+	if h.claim.Timeline() == 1 {
+		return nil
+	}
+	l, err := Read(ctx, h.Store, h.Node)
+	if l != nil && l.Backup != nil && l.Claim.Archive == h.claim.Archive && l.Claim.Timeline() < h.claim.Timeline() {
+		spans := slices.Concat(l.Backup.Abandoned, l.Backup.Confirmed)
+		h.Publish(false, func(p *Progress) { p.Abandoned = spans[max(len(spans)-maxSpans, 0):] })
+	}
+	return err
 }
