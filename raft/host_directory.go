@@ -180,5 +180,5 @@ func (d directoryBucketOf) Write(values directory.Values) error {
 // ClaimTime is the time in which a running node calls a peer that has come back.
 const ClaimTime = 2 * redialMax
 
-// Claims returns a channel with the nodes of other clusters that take this node for their peer.
+// Claims returns a channel with the nodes of other clusters that list this node as a member.
 func (h *Host) Claims() <-chan NodeID { return h.claims }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"balsa/internal/boltfile"
 	"balsa/log"
 )
 
@@ -46,13 +45,9 @@ func outdateIfOlder(stable *stableStore, plog *log.Log) error {
 	return stable.Set(outdatedKey, mark)
 }
 
-// checkStop returns boltfile.ErrDamaged if the metadata ends before the entry of its last stop. Otherwise it
-// deletes the note, because a recovery may give the replica a shorter log.
+// checkStop makes the metadata's replica a joiner if it ends before the entry of its last stop. It then has no
+// vote, but a recovery can still use it. The note is deleted, because a recovery may shorten the log.
 func (m *Metadata) checkStop(stored *storedMetadata) error {
-	stopped, err := m.joiner.stable.GetUint64(stopKey)
-	if err != nil {
-		return nil //nolint:nilerr // there is no note
-	}
 	var last uint64
 	if stored.snapshot != nil {
 		last = stored.snapshot.Index
@@ -60,12 +55,19 @@ func (m *Metadata) checkStop(stored *storedMetadata) error {
 	if n := len(stored.entries); n > 0 {
 		last = max(last, stored.entries[n-1].Index)
 	}
-	if last == 0 { // the files may still come back
+	stopped, _ := m.joiner.stable.GetUint64(stopKey)
+	switch {
+	case stopped == 0:
 		return nil
-	}
-	// A node with an older folder is refused as a whole, and a recovery may need its metadata.
-	if last < stopped && !m.Joining() && len(m.host.OlderFolders()) == 0 {
-		return describeFile(m.store.file.Path, boltfile.Damagef("it is an older copy, without entry %d", stopped))
+	case m.Joining(), len(m.host.OlderFolders()) > 0: // it has no vote anyway
+	case last == 0: // the files are missing, and the operator may put back an older copy
+		return nil
+	case last < stopped:
+		m.logger.Warn("the metadata is an older copy, so this node has no vote on it until it has caught up",
+			"file", m.store.file.Path, "last index", last, "index at the last stop", stopped)
+		if err := m.joiner.begin(); err != nil {
+			return err
+		}
 	}
 	return m.joiner.stable.unset(stopKey)
 }

@@ -3,7 +3,6 @@ package raft
 import (
 	"errors"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"balsa/log"
@@ -54,8 +53,8 @@ func TestOlderMetadataFileDoesNotVote(t *testing.T) {
 		overwrite(t, n.metadataFile(), older)
 		c.up(n)
 		m := c.metadata[n]
-		if err := m.Rebuilding(); !m.Joining() || err == nil || !strings.Contains(err.Error(), "older copy") {
-			t.Fatalf("joining %t: %v", m.Joining(), err)
+		if s := m.Standing(); !s.Joining || s.LastIndex == 0 { // a recovery may need the entries
+			t.Fatalf("the replica is %+v", s)
 		}
 		eventually(t, "the replica votes", func() bool {
 			c.reconcile(c.controller().Group)

@@ -147,7 +147,8 @@ func TestFirstNodeOfAGrownClusterBeginsNoOther(t *testing.T) {
 func TestJoinerThatCannotFollowItsClusterDoesNotRegister(t *testing.T) {
 	withFounders(t, func(f *founders) {
 		archive := f.TempDir()
-		f.change = func(c *config.Config) { grown(c); c.ArchiveLocation, c.Backup = archive, true }
+		withBackup := func(c *config.Config) { grown(c); c.ArchiveLocation, c.Backup = archive, true }
+		f.change = withBackup
 		f.start(1)
 		f.change = grown
 		if err := f.refusal(2); !errors.Is(err, protection.ErrNoArchive) {
@@ -156,7 +157,7 @@ func TestJoinerThatCannotFollowItsClusterDoesNotRegister(t *testing.T) {
 		if n := len(f.running[1].Image().Brokers); n != 1 {
 			f.Fatalf("the cluster has %d brokers", n)
 		}
-		f.change = func(c *config.Config) { grown(c); c.ArchiveLocation = archive }
+		f.change = withBackup
 		f.start(2)
 		f.want(2, "")
 	})

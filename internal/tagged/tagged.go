@@ -158,7 +158,7 @@ const (
 	// UnlessNeeded refuses to deny a right that an owner needs for a group, a schedule or a binding. It has
 	// no value.
 	UnlessNeeded = 10070 // CreateACLsRequest
-	// EvenIfNeeded takes such a right in any way. It has no value.
+	// EvenIfNeeded revokes a right even if an owner needs it. It has no value.
 	EvenIfNeeded = 10071 // CreateACLsRequest, DeleteACLsRequest
 	// Registry is a registering.Call, and in the response a registering.Answer. If there is no registry,
 	// the response lacks the tag.

@@ -2,6 +2,7 @@ package acl
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -10,6 +11,10 @@ import (
 
 // twoPhaseCommit is Kafka's operation on transactional ids for KIP-939.
 const twoPhaseCommit kmsg.ACLOperation = 15
+
+// looksLikePattern matches what only a regular expression has. The subjects of the registry count as topics,
+// and may have other signs, as in Order$Line.
+var looksLikePattern = regexp.MustCompile(`^\^|\$$|\.\+|[?[(|\\]`)
 
 // Check returns an error if the binding would not do what it says. Kafka stores such bindings, and they
 // have no effect there.
@@ -31,7 +36,7 @@ func (b Binding) Check() error {
 		!all && b.Type == kmsg.ACLResourceTypeTopic && strings.Contains(b.Name, Wildcard):
 		return fmt.Errorf("resource %.100q: * cannot stand for a part of a name: use a prefix, or the literal name *",
 			b.Name)
-	case b.Type == kmsg.ACLResourceTypeTopic && strings.ContainsAny(b.Name, `?+[](){}|^$\`):
+	case b.Type == kmsg.ACLResourceTypeTopic && looksLikePattern.MatchString(b.Name):
 		return fmt.Errorf("resource %.100q: a name is no regular expression: use a prefix, or name each topic", b.Name)
 	case !b.Allow && !hasOperation(b.Type, b.Operation):
 		return fmt.Errorf("operation %s: no request needs it on a %s, so denying it has no effect: deny one that does",

@@ -64,6 +64,7 @@ func TestCheck(t *testing.T) {
 		{func(b *Binding) { b.Host = "0.0.0.0" }, false},
 		{func(b *Binding) { b.Host = "0.0.0.0/0" }, true},
 		{func(b *Binding) { b.Name = "orders.+" }, false},
+		{func(b *Binding) { b.Name = "com.acme.Order$Line" }, true},
 		{func(b *Binding) { b.Host = "10.0.0.0/33" }, false},
 		{func(b *Binding) { b.Host = "fe80::1%eth0" }, false},
 		{func(b *Binding) { b.Principal = "User:*" }, true},

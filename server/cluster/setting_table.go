@@ -75,7 +75,7 @@ var clusterSettings = func() map[string]setting {
 		configNumPartitions: {"num-partitions", nil},
 		configReplication:   {"default-replication-factor", nil},
 
-		// Neither value is safer: without it groups become dormant, and lose messages.
+		// Neither value is safer: true lets users in, and false can make groups lose messages.
 		configAllowEveryone: {"allow-everyone-if-no-acl-found", nil},
 		configSuperUsers:    {"super-users", nil},
 	}

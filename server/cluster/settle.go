@@ -37,7 +37,7 @@ func (d *Decider) declare(img *Image, declared map[raft.NodeID]Settings) (record
 		}
 	}
 	v := vote{nodes: slices.Collect(maps.Values(declared)), first: !img.Remembers()}
-	// Later a broker is unregistered if it was added to the peers, or after a restore.
+	// A cluster with topics is not being founded, although a new peer or a restored node has not registered.
 	isNew := !slices.ContainsFunc(slices.Collect(maps.Values(img.Topics)), func(t *Topic) bool { return !t.Internal() })
 	for _, id := range d.knownBrokers(img) {
 		_, registered := img.Brokers[id]

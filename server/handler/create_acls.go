@@ -41,5 +41,5 @@ func (b *Broker) mustSpareOwners(req *kmsg.CreateACLsRequest) bool {
 	if slices.ContainsFunc(req.Creations, denies) {
 		return protocol.HasTag(&req.UnknownTags, tagged.UnlessNeeded)
 	}
-	return b.Authorizer().AllowIfNone // the first ACL of a name closes it to all others
+	return b.Owners.AllowsEveryone() // the first ACL of a name closes it to all others
 }

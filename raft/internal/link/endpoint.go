@@ -25,7 +25,7 @@ type Endpoint struct {
 	Secure func(ctx context.Context, nc net.Conn) (net.Conn, error)
 	// Identify returns an error if the other end may not speak for a node. It may be nil.
 	Identify func(nc net.Conn, node int32) error
-	// Claimed is called if a node of another cluster takes this one for its peer. It may be nil.
+	// Claimed is called if a node of another cluster lists this one as a member. It may be nil.
 	Claimed func(by int32)
 	// EncodeError returns the body of a frameError, which is not empty. DecodeError is its inverse.
 	EncodeError func(err error) []byte

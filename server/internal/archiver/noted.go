@@ -15,8 +15,8 @@ import (
 // leases are the states of a cluster's nodes. That of a node that has not answered is zero.
 type leases map[raft.NodeID]lease.State
 
-// prove reports whether a restore can tell that a confirmed point is whole.
-func (l leases) prove(point int64) bool {
+// canProve reports whether a restore can tell that a confirmed point is whole.
+func (l leases) canProve(point int64) bool {
 	var noted, round int64 // round is the last one with an object up to the point
 	for _, s := range l {
 		noted = max(noted, s.Noted)
@@ -46,14 +46,14 @@ func (l leases) isFirst(node raft.NodeID) bool {
 
 // advance takes a newly confirmed point, and reports the latest one that the leases prove.
 func (p *proof) advance(point int64, l leases) {
-	// The leases of a busy cluster may always lag the latest point, so an earlier one waits for them.
-	if p.waiting != 0 && l.prove(p.waiting) {
+	// In a busy cluster the leases may never prove the latest point. So an earlier one is kept until they do.
+	if p.waiting != 0 && l.canProve(p.waiting) {
 		p.reported, p.waiting = p.waiting, 0
 	}
 	if p.point = max(p.point, point); p.point <= p.reported {
 		return
 	}
-	if l.prove(p.point) {
+	if l.canProve(p.point) {
 		p.reported, p.waiting = p.point, 0
 	} else if p.waiting == 0 {
 		p.waiting = p.point

@@ -79,7 +79,7 @@ func (n *Node) namedOthers() []string {
 func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error {
 	n := m.node
 	own, others := n.identity.ClusterID, n.namedOthers()
-	if len(others) == 0 && n.settings.HasPeers() {
+	if own == "" && len(others) == 0 && n.settings.HasPeers() {
 		return m.watchClaims(ctx, asked)
 	}
 	if own == "" || len(others) == 0 { // a new directory belongs to no cluster yet
@@ -120,18 +120,19 @@ func (m *Members) WatchCluster(ctx context.Context, asked chan<- struct{}) error
 	}
 }
 
-// watchClaims is WatchCluster for a node whose settings name no other. The first node of a cluster that has
-// grown has such settings, so without its volume it begins a new cluster. Only its peers can tell.
+// watchClaims is WatchCluster for a new directory whose settings name no other node. The first node of a
+// cluster that has grown has such settings, so without its volume it begins a new cluster. Only its peers can
+// tell. A directory that has served before ignores such calls, because the caller may have the wrong data.
 func (m *Members) watchClaims(ctx context.Context, asked chan<- struct{}) error {
 	n, called := m.node, time.After(raft.ClaimTime)
 	for len(m.metadata.Members()) <= 1 {
 		select {
 		case by := <-m.host.Claims():
 			if len(m.metadata.Members()) <= 1 {
-				return fmt.Errorf("data directory %s is that of a single node, but node %d of another cluster takes "+
-					"node %d for its peer. If the volume is missing, mount it. If its data is lost, empty the "+
-					"directory, and start with --join. To run alone, leave out --peer-listen",
-					n.settings.DataDir, by, n.id)
+				return fmt.Errorf("data directory %s was empty at this start, but node %d of another cluster lists "+
+					"node %d as a member. If the volume is missing, mount it. If its data is lost, start a new "+
+					"directory with --join. If this node is meant to run alone, stop node %[2]d or leave out "+
+					"--peer-listen", n.settings.DataDir, by, n.id)
 			}
 		case <-called:
 			close(asked)

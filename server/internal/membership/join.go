@@ -109,7 +109,7 @@ type joins struct {
 	leader   func() raft.NodeID // of the metadata group
 	members  func() []raft.Member
 	founding *founding
-	// joinsWith is Config.JoinsWith, until it has agreed. It is nil for a node that is a member.
+	// joinsWith is Config.JoinsWith. It is nil in a member, and after it has returned true.
 	joinsWith func(cluster.Settings) bool
 	// fromBackup says that a restore has made this node, and so its cluster.
 	fromBackup bool

@@ -35,10 +35,13 @@ func (g *Registry) CheckACLs(image *cluster.Image, acls *acl.Set) error {
 	if len(things) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the broker needs these rights for %s, which could lose messages without them: add the new ACLs "+
-		"first, or %s, or delete them. To revoke the rights all the same, use --force, or deny them with Kafka's tools",
-		listThings(things), adoption(things))
+	return fmt.Errorf("this would take rights that the broker needs for %s, which could then lose messages. Give %s "+
+		"other ACLs first or in the same request, or %s, or delete them. To revoke the rights all the same, "+
+		"use --force, or deny them with Kafka's tools", listThings(things), things[0].Owner, adoption(things))
 }
+
+// AllowsEveryone reports whether an owner may use a name for which there is no ACL. g may be nil.
+func (g *Registry) AllowsEveryone() bool { return g != nil && g.Rule().by.AllowIfNone }
 
 // dependents returns the things that work by r and not by after, and those that also chooses. It leaves out
 // the things of exclusive queues, which end with their connection. Both rules have the same image.

@@ -108,7 +108,13 @@ func (n *Node) Follow(image *cluster.Image) error {
 
 // Join is Follow for the settings of a cluster that the node is about to join. A node that cannot follow them
 // must not register, or it would get replicas that it never opens.
-func (n *Node) Join(ofCluster cluster.Settings) error { return n.store(ofCluster, true) }
+func (n *Node) Join(ofCluster cluster.Settings) error {
+	// A refusal stores nothing, because the node may have been sent to the wrong cluster.
+	if err := apply(new(n.config), n.Declared, inEffect(n.Declared, ofCluster)); err != nil {
+		return err
+	}
+	return n.store(ofCluster, true)
+}
 
 // store writes the file if it changes. pending says that the cluster does not have this node's settings yet.
 func (n *Node) store(ofCluster cluster.Settings, pending bool) error {
@@ -168,10 +174,10 @@ func (n *Node) checkUndecided(image *cluster.Image) error {
 	return nil
 }
 
-// Restore gives a restored data directory the protections of its metadata. The restore has judged by its own
-// settings, so the directory remembers them until the node has declared them.
+// Restore gives a restored data directory the protections of its metadata. The restore has checked
+// the retention with the settings in c. So the directory remembers those until the node has declared them.
 func Restore(fsys vfs.FS, c *config.Config, image *cluster.Image) error {
 	n := Node{Declared: declare(*c, nil), fs: fsys, config: *c, pending: pendingOf(c)}
 	n.inEffect = inEffect(n.Declared, image.Settings[raft.NoNode])
-	return n.Join(image.Settings[raft.NoNode])
+	return n.store(image.Settings[raft.NoNode], true)
 }

@@ -112,7 +112,13 @@ func TestLostTLS(t *testing.T) {
 		"tls-cert":        func(c *config.Config) { c.TLSCert = "" },
 		"tls-client-auth": func(c *config.Config) { c.TLSClientAuth = config.ClientAuthNone },
 	} {
-		full := func(c *config.Config) { scram(c); c.TLSCert, c.TLSClientAuth = "cert.pem", config.ClientAuthRequired }
+		full := func(c *config.Config) {
+			scram(c)
+			if c.TLSCert = "cert.pem"; setting == "tls-client-auth" {
+				c.Listeners, _ = config.ParseListeners("SASL_SSL://:1")
+				c.TLSClientAuth = config.ClientAuthRequired
+			}
+		}
 		lost := func(c *config.Config) { full(c); lose(c) }
 		m := newMachine(t, nil)
 		m.want(full, asksForLogin)
@@ -164,6 +170,18 @@ func TestSettingsOfARestoreHoldAtTheFirstStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.want(nil, func(c *config.Config) bool { return c.RetentionMs == -1 && c.Secure })
+}
+
+func TestMistakenJoinLeavesNoTrace(t *testing.T) {
+	m, c := newMachine(t, nil), config.Default()
+	n, err := Open(m.fs, &c)
+	if err == nil {
+		err = n.Join(cluster.Settings{"login": on})
+	}
+	if !errors.Is(err, ErrNoLogin) {
+		t.Errorf("got %v, want ErrNoLogin", err)
+	}
+	m.want(nil, isOpen)
 }
 
 func TestStandingLineIsNoConsent(t *testing.T) {

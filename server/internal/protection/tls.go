@@ -14,13 +14,13 @@ import (
 // tlsSetting is a setting whose loss sends passwords in clear, or stops asking for a certificate.
 type tlsSetting struct {
 	name, off string
-	isOn      func(*config.Config) bool
+	isOn      func(config.Listener) bool
 }
 
 var tlsSettings = []tlsSetting{
-	{"tls-cert", `""`, func(c *config.Config) bool { return c.TLSCert != "" || c.Secure }},
-	{"tls-client-auth", config.ClientAuthNone, func(c *config.Config) bool {
-		return c.TLSClientAuth == config.ClientAuthRequired
+	{"tls-cert", `""`, func(l config.Listener) bool { return l.TLS() }},
+	{"tls-client-auth", config.ClientAuthNone, func(l config.Listener) bool {
+		return l.ClientAuth == config.ClientAuthRequired
 	}},
 }
 
@@ -38,10 +38,11 @@ func checkTLS(c *config.Config, before []string) (now []string, err error) {
 	for _, s := range tlsSettings {
 		switch {
 		case !c.HasLogins():
-		case s.isOn(c):
+		case slices.ContainsFunc(c.ClientListeners(), s.isOn):
 			now = append(now, s.name)
-		case slices.Contains(before, s.name) && !c.Sets(s.name) && len(c.Listeners) == 0 && !opens:
-			return nil, fmt.Errorf("%w: it has had %s. Set that again, or set it to %s", ErrLostTLS, s.name, s.off)
+		case slices.Contains(before, s.name) && !c.Sets(s.name) && !opens:
+			return nil, fmt.Errorf("%w: it has had %s. Set that again, or start it once with --%[2]s %s",
+				ErrLostTLS, s.name, s.off)
 		}
 	}
 	return now, nil

@@ -5,6 +5,7 @@ import (
 	"net"
 	"reflect"
 	"slices"
+	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/server"
@@ -153,7 +154,8 @@ func (s *Sources) Merge() (config.Config, error) {
 			if !ok || name == "listen" && entry.Value == "" && s.text("listeners") != "" {
 				continue
 			}
-			if entry.Value == "" && entry.isVariable() && server.Remembers(name) { // as Compose passes an unset one
+			// Compose passes an unset variable as an empty one.
+			if entry.Value == "" && entry.isVariable() && (server.Remembers(name) || strings.HasPrefix(name, "tls-")) {
 				continue
 			}
 			settings[name] = entry
