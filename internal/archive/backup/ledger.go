@@ -15,6 +15,7 @@ type ledger struct {
 	objects []written
 	changed bool    // since publish
 	rounds  []int64 // see Writer.Written
+	behind  int64
 }
 
 // written is an object in the ledger.
@@ -36,15 +37,19 @@ func (l *ledger) add(n name, open bool) {
 const WrittenRounds = 4
 
 // Written returns the latest rounds for which this process has stored an object, the oldest first.
-func (w *Writer) Written() []int64 {
+// behind is the last one that names a group whose backup is behind, or 0.
+func (w *Writer) Written() (rounds []int64, behind int64) {
 	w.ledger.mu.Lock()
 	defer w.ledger.mu.Unlock()
-	return slices.Clone(w.ledger.rounds)
+	return slices.Clone(w.ledger.rounds), w.ledger.behind
 }
 
-func (l *ledger) noteRound(at int64) {
+func (l *ledger) noteRound(at int64, behind bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if behind {
+		l.behind = at
+	}
 	if !slices.Contains(l.rounds, at) { // a large round has several objects
 		l.rounds = append(l.rounds[max(len(l.rounds)+1-WrittenRounds, 0):], at)
 	}

@@ -117,12 +117,16 @@ func (r *Reader) isEven(ctx context.Context, at int64, spans []lease.Span, image
 		if _, _, err := r.table(ctx, n, &table); err != nil && !store.IsLoss(err) { // the replay reports a loss
 			return false, err
 		}
-		behind := slices.ContainsFunc(table.sections, func(s section) bool { return len(s.chunks) == 0 })
-		if missedRound := n.time < at && len(table.sections) > 0; behind || missedRound {
+		if missedRound := n.time < at && len(table.sections) > 0; table.hasBehind() || missedRound {
 			return false, nil
 		}
 	}
 	return true, nil
+}
+
+// hasBehind reports whether a round names a group whose backup is behind.
+func (t *entriesTable) hasBehind() bool {
+	return slices.ContainsFunc(t.sections, func(s section) bool { return len(s.chunks) == 0 })
 }
 
 // hasTransactions reports whether the rounds between two times have a transactional batch of a wanted group.

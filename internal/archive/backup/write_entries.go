@@ -122,7 +122,7 @@ func (w *Writer) putBundle(ctx context.Context, n name, b *bundle) error {
 	if err == nil {
 		w.ledger.noteListed(b.table.before)
 		w.ledger.add(n, b.bytes > 0 || b.point)
-		w.ledger.noteRound(n.time)
+		w.ledger.noteRound(n.time, b.table.hasBehind())
 	}
 	return err
 }

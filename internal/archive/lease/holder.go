@@ -74,8 +74,9 @@ type State struct {
 	Timeline int `json:"timeline,omitempty"`
 	// Noted is the last confirmed point that the store has in this lease, in ms since 1970.
 	Noted int64 `json:"noted,omitempty"`
-	// Written is backup.Writer.Written. The Holder leaves it to its caller.
+	// Written and Behind are the results of backup.Writer.Written. The Holder leaves them to its caller.
 	Written []int64 `json:"written,omitempty"`
+	Behind  int64   `json:"behind,omitempty"`
 }
 
 // Errors of a Holder.

@@ -27,7 +27,7 @@ func (l leases) canProve(point int64) bool {
 		}
 	}
 	for _, s := range l {
-		if !slices.Contains(s.Written, round) {
+		if !slices.Contains(s.Written, round) || s.Behind >= round {
 			return noted >= round
 		}
 	}

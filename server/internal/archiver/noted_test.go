@@ -21,6 +21,7 @@ func TestPointIsReportedWhenTheStoreProvesIt(t *testing.T) {
 		{"nobody writes", 30, 30, node(9, 3, 6, 9), node(9, 3)},
 		{"one has not answered", 33, 30, node(9, 33), node(0)},
 		{"one is many rounds ahead", 36, 30, node(9, 39, 42, 45, 48), node(9, 3)},
+		{"all wrote, but a group was behind", 51, 33, node(33, 51), lease.State{Written: []int64{51}, Behind: 51}},
 	} {
 		if p.advance(step.confirmed, leases{1: step.first, 2: step.second}); p.reported != step.want {
 			t.Errorf("%s: reports %d, want %d", step.name, p.reported, step.want)

@@ -29,7 +29,7 @@ func (a *Archiver) state() nodeState {
 	s := nodeState{lease: a.lease.State()}
 	if w := a.running.Load(); w != nil && w.backup != nil {
 		s.backup = *w.backup.Report()
-		s.lease.Written = w.backup.Written() // read later, so it is not older than the report
+		s.lease.Written, s.lease.Behind = w.backup.Written() // read later, so not older than the report
 	}
 	return s
 }
