@@ -33,8 +33,8 @@ func (l *ledger) add(n name, open bool) {
 	l.objects, l.changed = append(l.objects, written{n, open}), true
 }
 
-// WrittenRounds is the most rounds that Writer.Written returns.
-const WrittenRounds = 4
+// writtenRounds is the most rounds that Writer.Written returns.
+const writtenRounds = 4
 
 // Written returns the latest rounds for which this process has stored an object, the oldest first.
 // behind is the last one that names a group whose backup is behind, or 0.
@@ -51,7 +51,7 @@ func (l *ledger) noteRound(at int64, behind bool) {
 		l.behind = at
 	}
 	if !slices.Contains(l.rounds, at) { // a large round has several objects
-		l.rounds = append(l.rounds[max(len(l.rounds)+1-WrittenRounds, 0):], at)
+		l.rounds = append(l.rounds[max(len(l.rounds)+1-writtenRounds, 0):], at)
 	}
 }
 

@@ -75,6 +75,12 @@ func (q *Request) Plan(ctx context.Context) (*Plan, error) {
 	if err == nil && !q.Partial && !q.Exact {
 		point, err = r.WholeTransactions(ctx, point, wanted)
 	}
+	if err == nil && point != asked {
+		var lost bool
+		if lost, err = r.lacksObjects(ctx, asked, wanted); lost { // going back would hide the loss
+			point = asked
+		}
+	}
 	var p *Plan
 	if err == nil {
 		p, err = r.Plan(ctx, point, wanted)

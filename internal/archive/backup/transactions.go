@@ -49,6 +49,17 @@ func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func
 	return even, nil
 }
 
+// lacksObjects reports whether the store has lost an object that a restore to a point needs.
+func (r *Reader) lacksObjects(ctx context.Context, point int64, wanted func(*cluster.Topic) bool) (bool, error) {
+	p, err := r.Plan(ctx, point, wanted)
+	if err != nil {
+		return false, err
+	}
+	p.Losses = nil // those of new topics
+	err = p.checkListed(ctx)
+	return len(p.Losses) > 0, err
+}
+
 // lastEven returns the point if the last round up to it is even. Otherwise it returns the time of the last
 // round that is, or 0.
 func (r *Reader) lastEven(ctx context.Context, point int64, image *cluster.Image) (int64, error) {

@@ -2,7 +2,9 @@ package backup
 
 import (
 	"errors"
+	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,15 +17,16 @@ import (
 // point shows that it has failed.
 func TestARestoreEndsWhereTransactionsAreWhole(t *testing.T) {
 	for name, c := range map[string]struct {
-		transactions, partial, bothWrite bool
-		pause                            time.Duration
-		goesBack                         bool
-		err                              error
+		transactions, partial, bothWrite, lost bool
+		pause                                  time.Duration
+		goesBack                               bool
+		err                                    error
 	}{
 		"transactions":           {transactions: true, goesBack: true},
 		"none":                   {},
 		"asked for more":         {transactions: true, partial: true},
 		"all nodes write":        {transactions: true, bothWrite: true},
+		"an object is lost":      {transactions: true, bothWrite: true, lost: true}, // the replay names it
 		"it would lose too much": {transactions: true, pause: staleAge, err: ErrIncomplete},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -49,6 +52,11 @@ func TestARestoreEndsWhereTransactionsAreWhole(t *testing.T) {
 				}
 			}
 			f.round()
+			for _, object := range f.objects(kindEntries) {
+				if c.lost && strings.Contains(object, fmt.Sprint(last, "-1-")) {
+					f.lose(object)
+				}
+			}
 			want := last
 			if c.goesBack {
 				want = confirmed

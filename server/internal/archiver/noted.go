@@ -3,7 +3,6 @@ package archiver
 import (
 	"slices"
 
-	"balsa/internal/archive/backup"
 	"balsa/internal/archive/lease"
 	"balsa/raft"
 )
@@ -12,7 +11,7 @@ import (
 // apart by the confirmed points in the leases, and otherwise goes back to keep transactions whole. So a
 // point is reported only when the store alone proves it.
 
-// leases are the states of a cluster's nodes. That of a node that has not answered is zero.
+// leases are the states of a cluster's nodes. A node that does not answer has its last one, without Held.
 type leases map[raft.NodeID]lease.State
 
 // canProve reports whether a restore can tell that a confirmed point is whole.
@@ -22,7 +21,7 @@ func (l leases) canProve(point int64) bool {
 		noted = max(noted, s.Noted)
 		if n, _ := slices.BinarySearch(s.Written, point+1); n > 0 {
 			round = max(round, s.Written[n-1])
-		} else if len(s.Written) == backup.WrittenRounds { // the earlier ones are unknown
+		} else if len(s.Written) > 0 { // the earlier ones are unknown
 			round = point
 		}
 	}

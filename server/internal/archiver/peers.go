@@ -31,6 +31,9 @@ func (a *Archiver) state() nodeState {
 		s.backup = *w.backup.Report()
 		s.lease.Written, s.lease.Behind = w.backup.Written() // read later, so not older than the report
 	}
+	if last := a.lease.Progress().Last; len(s.lease.Written) == 0 && last > 0 { // an earlier writer has stored it
+		s.lease.Written, s.lease.Behind = []int64{last}, last
+	}
 	return s
 }
 

@@ -42,6 +42,7 @@ type storeCheck struct {
 func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 	checks := map[raft.NodeID]storeCheck{}
 	var peers map[raft.NodeID]*nodeState
+	var all leases
 	defer a.deleted.save()
 	timers.Every(ctx, askInterval, func() {
 		a.deleted.save()
@@ -65,7 +66,8 @@ func (a *Archiver) watchCluster(ctx context.Context, c Cluster) {
 			a.lease.Recheck()
 		}
 		if w.backup != nil {
-			a.confirm(w, reports, a.leasesOf(peers))
+			all = a.leasesOf(peers, all)
+			a.confirm(w, reports, all)
 		}
 	})
 }
@@ -99,10 +101,12 @@ func (a *Archiver) checkStore(ctx context.Context, node raft.NodeID, told *lease
 }
 
 // leasesOf adds this node, and those that have not answered, to the states of its peers.
-func (a *Archiver) leasesOf(peers map[raft.NodeID]*nodeState) leases {
+func (a *Archiver) leasesOf(peers map[raft.NodeID]*nodeState, before leases) leases {
 	all := leases{}
 	for node := range a.Machine.Image().Brokers {
-		all[node] = lease.State{}
+		last := before[node]
+		last.Held = false
+		all[node] = last
 	}
 	for node, s := range peers {
 		all[node] = s.lease
