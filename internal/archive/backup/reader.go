@@ -38,6 +38,7 @@ type Reader struct {
 	// Set by NewReader.
 	timelines []Timeline
 	heads     map[raft.NodeID]*lease.Progress // the ends of the nodes' backups, from their leases
+	released  map[raft.NodeID]bool            // the nodes that have stopped cleanly
 	abandoned []lease.Span                    // confirmed in this timeline by nodes that have gone on to a later one
 	isOn      bool                            // the cluster has the setting backup
 	missing   []error                         // see Plan.Missing
@@ -57,6 +58,10 @@ func NewReader(ctx context.Context, s *store.Opened, at int64) (*Reader, error) 
 	}
 	r, err := newReader(ctx, retrying{s}, timelineAt(timelines, at))
 	r.timelines, r.heads, r.missing = timelines, headsIn(found.leases, r.timeline), found.missing
+	r.released = map[raft.NodeID]bool{}
+	for _, l := range found.leases {
+		r.released[raft.NodeID(l.Node)] = l.Released
+	}
 	if next, ok := r.nextTimeline(); ok {
 		r.abandoned = abandonedBetween(found.leases, r.timeline.Began, next.Began)
 	}

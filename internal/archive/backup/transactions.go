@@ -119,7 +119,8 @@ func (r *Reader) isEven(ctx context.Context, at int64, spans []lease.Span, image
 		}
 	}
 	for node := range image.Brokers {
-		if since == at && !slices.ContainsFunc(last, func(n name) bool { return n.node == node }) {
+		wrote := slices.ContainsFunc(last, func(n name) bool { return n.node == node })
+		if since == at && !wrote && !r.hasStopped(node, at) {
 			return false, nil
 		}
 	}
@@ -133,6 +134,12 @@ func (r *Reader) isEven(ctx context.Context, at int64, spans []lease.Span, image
 		}
 	}
 	return true, nil
+}
+
+// hasStopped reports whether a node has stopped cleanly, and has written no entries after a round. Its last
+// round is empty, and a millisecond after the one before.
+func (r *Reader) hasStopped(node raft.NodeID, round int64) bool {
+	return r.released[node] && r.heads[node] != nil && r.heads[node].Last <= round+1
 }
 
 // hasBehind reports whether a round names a group whose backup is behind.
