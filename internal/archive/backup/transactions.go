@@ -84,7 +84,7 @@ func (r *Reader) lastEven(ctx context.Context, point int64, image *cluster.Image
 			return s.From == round.time || round.time <= s.To && s.To <= at
 		})
 		if !even {
-			even, err = r.isEven(ctx, round.time, spans, image)
+			even, err = r.isEven(ctx, round.time, at, spans, image)
 		}
 		if even && at != point {
 			return round.time, err
@@ -97,7 +97,12 @@ func (r *Reader) lastEven(ctx context.Context, point int64, image *cluster.Image
 
 // isEven judges a round that may not have been confirmed. A node that is missing in it may have been
 // idle, or cut off from the store. Only a confirmation soon after the round tells these apart.
-func (r *Reader) isEven(ctx context.Context, at int64, spans []lease.Span, image *cluster.Image) (bool, error) {
+// The restore ends at upTo, which is before the next round.
+func (r *Reader) isEven(ctx context.Context, at, upTo int64, spans []lease.Span, image *cluster.Image) (bool, error) {
+	stopped, err := r.stoppedBy(ctx, upTo)
+	if err != nil {
+		return false, err
+	}
 	confirmedSoon := slices.ContainsFunc(spans, func(s lease.Span) bool { return s.From <= at && at <= s.To })
 	neverConfirmed := len(spans) == 0 || at < spans[0].From
 	since := at
@@ -120,7 +125,7 @@ func (r *Reader) isEven(ctx context.Context, at int64, spans []lease.Span, image
 	}
 	for node := range image.Brokers {
 		wrote := slices.ContainsFunc(last, func(n name) bool { return n.node == node })
-		if since == at && !wrote && !r.hasStopped(node, at) {
+		if since == at && !wrote && !stopped[node] {
 			return false, nil
 		}
 	}
@@ -136,10 +141,24 @@ func (r *Reader) isEven(ctx context.Context, at int64, spans []lease.Span, image
 	return true, nil
 }
 
-// hasStopped reports whether a node has stopped cleanly, and has written no entries after a round. Its last
-// round is empty, and a millisecond after the one before.
-func (r *Reader) hasStopped(node raft.NodeID, round int64) bool {
-	return r.released[node] && r.heads[node] != nil && r.heads[node].Last <= round+1
+// stoppedBy returns the nodes that have stopped cleanly with a complete backup, and have stored no entries
+// after a time. A node's last round is empty, and a millisecond after the one before.
+func (r *Reader) stoppedBy(ctx context.Context, at int64) (map[raft.NodeID]bool, error) {
+	stopped := map[raft.NodeID]bool{}
+	for node, head := range r.heads {
+		stopped[node] = r.released[node] && head.Last <= at+1
+		for _, n := range parseNames(head.Objects) {
+			if !stopped[node] || n.kind != kindEntries || n.time < head.Last-1 {
+				continue
+			}
+			var table entriesTable
+			if _, _, err := r.table(ctx, n, &table); err != nil && !store.IsLoss(err) {
+				return nil, err
+			}
+			stopped[node] = !table.hasBehind()
+		}
+	}
+	return stopped, nil
 }
 
 // hasBehind reports whether a round names a group whose backup is behind.
