@@ -141,24 +141,42 @@ func (r *Reader) isEven(ctx context.Context, at, upTo int64, spans []lease.Span,
 	return true, nil
 }
 
-// stoppedBy returns the nodes that have stopped cleanly with a complete backup, and have stored no entries
-// after a time. A node's last round is empty, and a millisecond after the one before.
-func (r *Reader) stoppedBy(ctx context.Context, at int64) (map[raft.NodeID]bool, error) {
-	stopped := map[raft.NodeID]bool{}
+// stoppedBy returns the nodes that have stopped cleanly, and whose part of the backup is complete at a time.
+func (r *Reader) stoppedBy(ctx context.Context, at int64) (stopped map[raft.NodeID]bool, err error) {
+	stopped = map[raft.NodeID]bool{}
 	for node, head := range r.heads {
-		stopped[node] = r.released[node] && head.Last <= at+1
-		for _, n := range parseNames(head.Objects) {
-			if !stopped[node] || n.kind != kindEntries || n.time < head.Last-1 {
-				continue
-			}
-			var table entriesTable
-			if _, _, err := r.table(ctx, n, &table); err != nil && !store.IsLoss(err) {
+		if r.released[node] {
+			if stopped[node], err = r.endsBy(ctx, head, at); err != nil {
 				return nil, err
 			}
-			stopped[node] = !table.hasBehind()
 		}
 	}
 	return stopped, nil
+}
+
+// endsBy reports whether a node has stored only empty rounds after a time, and no group is behind at its end.
+// A node that stops writes two rounds, a millisecond apart.
+func (r *Reader) endsBy(ctx context.Context, head *lease.Progress, at int64) (bool, error) {
+	list := parseNames(head.Objects)
+	if _, broken := brokenAfter(list, at); broken {
+		return false, nil
+	}
+	for _, n := range list {
+		if n.kind == kindSnapshots && n.time > at {
+			return false, nil
+		}
+		if n.kind != kindEntries || n.time <= at && n.time < head.Last-1 {
+			continue
+		}
+		var table entriesTable
+		if _, _, err := r.table(ctx, n, &table); err != nil && !store.IsLoss(err) { // the replay reports a loss
+			return false, err
+		}
+		if table.hasBehind() || n.time > at && len(table.sections) > 0 {
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // hasBehind reports whether a round names a group whose backup is behind.
