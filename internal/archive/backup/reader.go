@@ -39,6 +39,7 @@ type Reader struct {
 	timelines []Timeline
 	heads     map[raft.NodeID]*lease.Progress // the ends of the nodes' backups, from their leases
 	released  map[raft.NodeID]bool            // the nodes that have stopped cleanly
+	unleased  []int32                         // the nodes whose lease the store has lost
 	abandoned []lease.Span                    // confirmed in this timeline by nodes that have gone on to a later one
 	isOn      bool                            // the cluster has the setting backup
 	missing   []error                         // see Plan.Missing
@@ -58,7 +59,7 @@ func NewReader(ctx context.Context, s *store.Opened, at int64) (*Reader, error) 
 	}
 	r, err := newReader(ctx, retrying{s}, timelineAt(timelines, at))
 	r.timelines, r.heads, r.missing = timelines, headsIn(found.leases, r.timeline), found.missing
-	r.released = map[raft.NodeID]bool{}
+	r.released, r.unleased = map[raft.NodeID]bool{}, found.lost
 	for _, l := range found.leases {
 		r.released[raft.NodeID(l.Node)] = l.Released
 	}

@@ -22,7 +22,8 @@ import (
 const transactionMargin = time.Minute
 
 // WholeTransactions returns the last point up to a given one at which the wanted topics have no partial
-// transaction. It fails with ErrIncomplete if that is much earlier.
+// transaction. It fails with ErrIncomplete if that is much earlier, or if a lost lease may have proved a
+// later point.
 func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func(*cluster.Topic) bool) (int64, error) {
 	v, err := r.Version(ctx, point)
 	if err != nil {
@@ -42,6 +43,9 @@ func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func
 	case even == 0:
 		return 0, fmt.Errorf("%w: up to %s some partitions end earlier than others, so transactions would be partial",
 			ErrIncomplete, FormatTime(point))
+	case len(r.unleased) > 0:
+		return 0, fmt.Errorf("%w: the store has lost %s, so nothing proves that transactions are whole at %s. "+
+			"They are last whole with --at %s", ErrIncomplete, lease.Name(r.unleased[0]), FormatTime(point), FormatTime(even))
 	case point-even > staleAge.Milliseconds():
 		return 0, fmt.Errorf("%w: some partitions end earlier than others, so transactions would be partial at %s. "+
 			"It is last whole with --at %s", ErrIncomplete, FormatTime(point), FormatTime(even))
