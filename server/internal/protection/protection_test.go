@@ -130,6 +130,20 @@ func TestLostTLS(t *testing.T) {
 	}
 }
 
+// A line "secure: false" may have stood in the file for years, so it is no consent to losing TLS.
+func TestLostTLSBesideSecureFalse(t *testing.T) {
+	lost := func(c *config.Config) { notSecure(c); scram(c) }
+	m := newMachine(t, nil)
+	m.want(func(c *config.Config) { lost(c); c.TLSCert = "cert.pem" }, asksForLogin)
+	if _, err := m.start(lost); !errors.Is(err, ErrLostTLS) {
+		t.Errorf("got %v, want ErrLostTLS", err)
+	}
+
+	m = newMachine(t, nil) // here the line is news, and ends the certificates that came with secure
+	m.want(secure, isSecure)
+	m.want(lost, asksForLogin)
+}
+
 func TestDataOfAnEarlierRelease(t *testing.T) {
 	for name, fill := range map[string]func(*cluster.Image){
 		"users": func(img *cluster.Image) { img.SCRAM["u"] = nil },

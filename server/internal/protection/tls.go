@@ -17,8 +17,10 @@ type tlsSetting struct {
 	isOn      func(config.Listener) bool
 }
 
+const certSetting = "tls-cert"
+
 var tlsSettings = []tlsSetting{
-	{"tls-cert", `""`, func(l config.Listener) bool { return l.TLS() }},
+	{certSetting, `""`, func(l config.Listener) bool { return l.TLS() }},
 	{"tls-client-auth", config.ClientAuthNone, func(l config.Listener) bool {
 		return l.ClientAuth == config.ClientAuthRequired
 	}},
@@ -34,13 +36,13 @@ var ErrLostTLS = errors.New("this node's logins would be less protected than at 
 
 // checkTLS returns the tlsSettings that are on, or ErrLostTLS if one of those before is now absent.
 func checkTLS(c *config.Config, before []string) (now []string, err error) {
-	opens := c.Sets("secure") && !c.Secure
 	for _, s := range tlsSettings {
 		switch {
 		case !c.HasLogins():
+		case c.Secure && s.name == certSetting: // the cluster remembers secure, which has its own certificates
 		case slices.ContainsFunc(c.ClientListeners(), s.isOn):
 			now = append(now, s.name)
-		case slices.Contains(before, s.name) && !c.Sets(s.name) && !opens:
+		case slices.Contains(before, s.name) && !c.Sets(s.name):
 			return nil, fmt.Errorf("%w: it has had %s. Set that again, or start it once with --%[2]s %s",
 				ErrLostTLS, s.name, s.off)
 		}
