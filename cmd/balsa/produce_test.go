@@ -117,4 +117,7 @@ func TestProduceRefusesRecordsThatRetentionDeletes(t *testing.T) {
 		}
 	}
 	k.must(old, "produce", "week", "-i", "json", "--drop-expired")
+	if _, stderr, code := k.balsa("x\n", "produce", "week", "--drop-expired"); code != cli.ExitUsage {
+		t.Errorf("without --input json: exit code %d: %s", code, stderr)
+	}
 }

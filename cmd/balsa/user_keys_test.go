@@ -98,7 +98,8 @@ func checkFewRights(k *kafka, output *lockedBuffer) {
 	const old = `{"topic":"secret","partition":1,"timestamp":"8d ago","value":"x"}`
 	for _, topic := range []string{"copy", "copy-new"} {
 		k.try(old, "produce", topic, "-i", "json", "--as", "bob").
-			exits(cli.ExitOK, "may delete records after 7 days")
+			exits(cli.ExitFailed, "the retention of topic "+topic+" cannot be read")
+		k.must(old, "produce", topic, "-i", "json", "--as", "bob", "--drop-expired")
 	}
 	if strings.Contains(output.String(), `refused="DESCRIBE`) {
 		k.Errorf("the audit log has refusals:\n%s", output.String())

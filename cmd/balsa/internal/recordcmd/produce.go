@@ -80,6 +80,9 @@ func (c *ProduceCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Input != inputLines && c.KeySeparator != "" {
 		return cli.Usagef("", "--input %s and --key-separator exclude each other", c.Input)
 	}
+	if c.Input != inputJSON && c.DropExpired {
+		return cli.Usagef("other records get the present time", "--drop-expired needs --input json")
+	}
 	if c.Input == inputJSON && c.Key != "" {
 		return cli.Usagef("", "--input json and --key exclude each other")
 	}

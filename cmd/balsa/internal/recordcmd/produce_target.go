@@ -104,8 +104,7 @@ func (c *ProduceCmd) retention(ctx context.Context, client *kgo.Client) (retenti
 	return 7 * human.Day, false
 }
 
-// checkAge refuses a record that the topic's retention would delete at once. If the retention is only a
-// guess, it warns once.
+// checkAge refuses a record that the topic's retention would delete at once, or may if it is unknown.
 func (t *copyTarget) checkAge(line int, record *kgo.Record) error {
 	if t.retention == nil || record.Timestamp.IsZero() {
 		return nil
@@ -115,16 +114,14 @@ func (t *copyTarget) checkAge(line int, record *kgo.Record) error {
 	if retention <= 0 || age <= retention {
 		return nil
 	}
-	keep := "`balsa topic alter " + safetext.Arguments(t.topic) + " --config retention.ms=-1` keeps such records"
-	if known {
-		return cli.Failf(keep+"; --drop-expired sends them all the same",
-			"line %d is %s old, and topic %s deletes records after %s",
-			line, human.Roughly(age), t.topic, human.Words(retention))
+	if !known {
+		return cli.Failf("that needs the right DescribeConfigs; --drop-expired sends such records without the check",
+			"line %d is %s old, and the retention of topic %s cannot be read", line, human.Roughly(age), t.topic)
 	}
-	cli.Warnf(t.std, "line %d is %s old, and topic %s may delete records after %s; %s, if it is run at once",
-		line, human.Roughly(age), t.topic, human.Words(retention), keep)
-	t.retention = nil
-	return nil
+	keep := "`balsa topic alter " + safetext.Arguments(t.topic) + " --config retention.ms=-1` keeps such records"
+	return cli.Failf(keep+"; --drop-expired sends them all the same",
+		"line %d is %s old, and topic %s deletes records after %s",
+		line, human.Roughly(age), t.topic, human.Words(retention))
 }
 
 // place gives a record the partition that its line names, if the record is to stay there.
