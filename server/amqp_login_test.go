@@ -12,7 +12,7 @@ import (
 )
 
 // secureAMQP starts a node with TLS and ACLs. The options have ann's certificate and no login.
-func secureAMQP(t *testing.T, listener string) (*testFrontEnds, amqpclient.Options) {
+func secureAMQP(t *testing.T, listener string, changes ...func(*config.Config)) (*testFrontEnds, amqpclient.Options) {
 	ca, dir := testenv.NewCA(t, "company"), t.TempDir()
 	cert, key := ca.Issue(t, testenv.CertOptions{Hosts: []string{"localhost"}})
 	s, logged := runServer(t, listener+"://127.0.0.1:0,tls-client-auth=required", func(c *config.Config) {
@@ -22,6 +22,9 @@ func secureAMQP(t *testing.T, listener string) (*testFrontEnds, amqpclient.Optio
 		c.TLSKey = testenv.WritePrivateFile(t, dir, "key", key)
 		c.TLSClientCA = testenv.WritePrivateFile(t, dir, "ca", ca.PEM)
 		c.TLSPrincipalMapping = "RULE:^CN=(.*)$/$1/"
+		for _, change := range changes {
+			change(c)
+		}
 	})
 	d := &testFrontEnds{t, s, logged}
 	d.allowPrefix("ann", "ann-")

@@ -15,6 +15,7 @@ import (
 	"balsa/protocol/queue"
 	"balsa/server/access"
 	"balsa/server/acl"
+	"balsa/server/config"
 	"balsa/test/harness/amqpclient"
 )
 
@@ -63,5 +64,30 @@ func TestOwnerStaysUntilItsThingsAreAdopted(t *testing.T) {
 	d.check(root.DeleteUser(ctx, "ann"))
 	if left, err := root.ACLsOf(ctx, "ann"); err != nil || len(left) != 1 || left[0] != denial {
 		t.Errorf("a later user of the name has the ACLs %v, %v", left, err)
+	}
+}
+
+// Ann may use a queue only because it has no ACL. An ACL for another user would close it to her.
+func TestFirstACLSparesTheOwner(t *testing.T) {
+	d, o := secureAMQP(t, "SASL_SSL", func(c *config.Config) { c.AllowIfNoACL = true })
+	d.setPassword("ann", "secret")
+	o.User, o.Password = "ann", "secret"
+	amqpclient.Connect(t, o).Do(
+		&amqp.ExchangeDeclare{Exchange: "sales", Type: "fanout", Durable: true},
+		&amqp.QueueDeclare{Queue: "jobs", Durable: true}, amqpclient.Bind("sales", "jobs", ""),
+	)
+	client := d.server.Client(access.Caller{Principal: acl.User("root"), Host: "/127.0.0.1"})
+	allowBob := func(topic string) error { // as Kafka's tools do, without a tag
+		resp, err := (&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
+			ResourceType: kmsg.ACLResourceTypeTopic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			ResourceName: topic, Principal: "User:bob", Host: acl.Wildcard,
+			Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow,
+		}}}).RequestWith(t.Context(), client)
+		d.check(err)
+		return kafkaerr.FromCode(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+	}
+	d.check(allowBob("other"))
+	if err := allowBob("jobs"); !errors.Is(err, kerr.PolicyViolation) {
+		t.Errorf("want a refusal, got %v", err)
 	}
 }
