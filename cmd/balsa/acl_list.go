@@ -64,10 +64,8 @@ func (c *aclListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if len(bindings) == 0 && !c.JSON() {
 		fmt.Fprintln(std.Err, "no ACLs; `balsa acl add` makes some")
 	}
-	for _, b := range bindings { // Kafka and earlier releases accept such ACLs
-		if err := b.Check(); err != nil {
-			fmt.Fprintf(std.Err, "the ACL %q has no effect: %v\n", operator.Sentence(b), err)
-		}
+	for _, note := range operator.IneffectiveACLs(bindings) {
+		fmt.Fprintln(std.Err, note)
 	}
 	return printBindings(std, &c.Format, bindings, "")
 }

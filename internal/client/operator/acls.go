@@ -61,6 +61,16 @@ func CheckACLs(bindings []acl.Binding) error {
 	return nil
 }
 
+// IneffectiveACLs returns a sentence for each stored ACL that matches nothing. Kafka accepts such ACLs.
+func IneffectiveACLs(bindings []acl.Binding) (notes []string) {
+	for _, b := range bindings {
+		if err := b.Check(); err != nil {
+			notes = append(notes, fmt.Sprintf("the ACL %q has no effect: %v", Sentence(b), err))
+		}
+	}
+	return notes
+}
+
 // AddACLs adds ACLs. It returns the ones that the cluster has now, also after an error. It adds none if
 // one cannot be enforced: the others could allow what that one denies. Without force, the error is
 // POLICY_VIOLATION if they take a right that an owner needs.
