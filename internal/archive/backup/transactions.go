@@ -45,7 +45,8 @@ func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func
 			ErrIncomplete, FormatTime(point))
 	case len(r.unleased) > 0:
 		return 0, fmt.Errorf("%w: the store has lost %s, so nothing proves that transactions are whole at %s. "+
-			"They are last whole with --at %s", ErrIncomplete, lease.Name(r.unleased[0]), FormatTime(point), FormatTime(even))
+			"They are last whole with --at %s",
+			ErrIncomplete, lease.Name(r.unleased[0]), FormatTime(point), FormatTime(even))
 	case point-even > staleAge.Milliseconds():
 		return 0, fmt.Errorf("%w: some partitions end earlier than others, so transactions would be partial at %s. "+
 			"It is last whole with --at %s", ErrIncomplete, FormatTime(point), FormatTime(even))
@@ -103,10 +104,6 @@ func (r *Reader) lastEven(ctx context.Context, point int64, image *cluster.Image
 // idle, or cut off from the store. Only a confirmation soon after the round tells these apart.
 // The restore ends at upTo, which is before the next round.
 func (r *Reader) isEven(ctx context.Context, at, upTo int64, spans []lease.Span, image *cluster.Image) (bool, error) {
-	stopped, err := r.stoppedBy(ctx, upTo)
-	if err != nil {
-		return false, err
-	}
 	confirmedSoon := slices.ContainsFunc(spans, func(s lease.Span) bool { return s.From <= at && at <= s.To })
 	neverConfirmed := len(spans) == 0 || at < spans[0].From
 	since := at
@@ -129,8 +126,11 @@ func (r *Reader) isEven(ctx context.Context, at, upTo int64, spans []lease.Span,
 	}
 	for node := range image.Brokers {
 		wrote := slices.ContainsFunc(last, func(n name) bool { return n.node == node })
-		if since == at && !wrote && !stopped[node] {
-			return false, nil
+		if since != at || wrote {
+			continue
+		}
+		if stopped, err := r.hasStopped(ctx, node, upTo); !stopped || err != nil {
+			return false, err
 		}
 	}
 	for _, n := range last {
@@ -145,22 +145,14 @@ func (r *Reader) isEven(ctx context.Context, at, upTo int64, spans []lease.Span,
 	return true, nil
 }
 
-// stoppedBy returns the nodes that have stopped cleanly, and whose part of the backup is complete at a time.
-func (r *Reader) stoppedBy(ctx context.Context, at int64) (stopped map[raft.NodeID]bool, err error) {
-	stopped = map[raft.NodeID]bool{}
-	for node, head := range r.heads {
-		if r.released[node] {
-			if stopped[node], err = r.endsBy(ctx, head, at); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return stopped, nil
-}
-
-// endsBy reports whether a node has stored only empty rounds after a time, and no group is behind at its end.
+// hasStopped reports whether a node has stopped cleanly, and its part of the backup is complete at a time.
+// That is so if it has stored only empty rounds after that time, and no group is behind at its end.
 // A node that stops writes two rounds, a millisecond apart.
-func (r *Reader) endsBy(ctx context.Context, head *lease.Progress, at int64) (bool, error) {
+func (r *Reader) hasStopped(ctx context.Context, node raft.NodeID, at int64) (bool, error) {
+	head := r.heads[node]
+	if head == nil || !r.released[node] {
+		return false, nil
+	}
 	list := parseNames(head.Objects)
 	if _, broken := brokenAfter(list, at); broken {
 		return false, nil
