@@ -53,14 +53,14 @@ type reports struct {
 	newest time.Duration // the latest time that was called good
 }
 
-// slot returns the index at which to keep another report, or -1. All reports since the last turn
-// have the same chance.
+// slot returns the index at which to keep another report, or -1. The first report since the last turn
+// always stays, because the nodes may not know yet what the store has lost. The others have the same chance.
 func (r *reports) slot() int {
 	if r.seen++; r.seen <= checkedReports {
 		r.kept = append(r.kept, nil)
 		return len(r.kept) - 1
 	}
-	if i := rand.IntN(r.seen); i < checkedReports {
+	if i := rand.IntN(r.seen - 1); i < checkedReports-1 {
 		return len(r.kept) - 1 - i
 	}
 	return -1
