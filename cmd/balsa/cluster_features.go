@@ -18,8 +18,8 @@ type clusterFeaturesCmd struct {
 
 // Help is shown below the flags.
 func (c *clusterFeaturesCmd) Help() string {
-	return `A feature level turns on what a release has added. It rises by itself once all nodes run that
-release. After that, a node cannot return to a release that lacks the level: see docs/upgrade.md.
+	return `A feature level turns on the new features of a release. The level rises by itself once all nodes run that
+release. After that, no node can go back to an earlier release: see docs/upgrade.md.
 --raise is for a feature of Kafka that an operator has turned off.`
 }
 

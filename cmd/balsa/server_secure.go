@@ -242,7 +242,7 @@ func (c *clusterInviteCmd) Help() string {
 token to the cluster, after the cluster has proved by its certificate that it is the right one:
   export BALSA_JOIN_TOKEN=...
   balsa server --secure --node-id 4 --listen 10.0.0.4:9092 --peer-listen 10.0.0.4:9192 --join 10.0.0.1:9192
-Whoever has the token can join until it ends, so treat it like a password. A node that has joined needs it no more.`
+Treat the token like a password: anyone who has it can join until it expires. A node needs it only to join.`
 }
 
 // Run prints the token alone on standard output, for scripts.

@@ -26,8 +26,8 @@ type promoteCmd struct {
 
 // Help is shown below the flags.
 func (c *promoteCmd) Help() string {
-	return `First stop the producers and consumers at the source. With --execute the command copies what is missing,
-and waits until the source stands still, no transaction is open there, and no group has members.
+	return `First stop the producers and consumers at the source. With --execute, the command copies the missing
+records. It then waits until the source gets no new records, has no open transaction, and has no group with members.
 A promotion cannot be undone. If the command is interrupted, repeat it.`
 }
 

@@ -23,9 +23,11 @@ type adoptCmd struct {
 
 // Help is shown below the flags.
 func (c *adoptCmd) Help() string {
-	return `With ACLs, a queue keeps messages for a group and writes its dead letters with the rights of the group's owner: the user
-who set it up. This command makes you the owner. Use it before the owner loses its rights, or when ` + "`balsa doctor`" + ` asks for it.
-Look at the group first: the broker then does with your rights whatever the group was set up to do.
+	return `With ACLs, each group has an owner: the user who set it up. The broker uses the owner's rights to keep
+messages for the group, and to write its dead letters.
+
+This command makes you the owner. Use it before the owner loses its rights, or when ` + "`balsa doctor`" + `
+asks for it. Check the group's settings first, because the broker will then follow them with your rights.
 
 The queue's own group comes with its bindings and its dead-letter exchange, if they have the same owner or a
 deleted one. ` + "`balsa user adopt`" + ` takes all that a user owns, schedules too.

@@ -32,8 +32,8 @@ type redriveCmd struct {
 func (c *redriveCmd) Help() string {
 	return `Each dead letter is sent to its queue again as a new message, without the headers that say why it died, and then
 acknowledged. So a crash can duplicate a message, but loses none. Only the group that gave it up gets it again.
-Dead letters that arrive meanwhile are not moved, so a message that fails again does not loop. Those that do not
-fit into a full queue stay.
+Dead letters that arrive meanwhile are not moved, so a message that fails again does not loop. If the queue
+is full, the remaining messages stay in the dead-letter queue.
 
 In a queue with --unique, a dead letter is deleted if a later message with its id is not done.
 

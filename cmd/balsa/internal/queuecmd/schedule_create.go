@@ -48,9 +48,11 @@ const plainSchedule = "a schedule sends its message as plain text"
 
 // Help is shown below the flags.
 func (c *ScheduleCreateCmd) Help() string {
-	return `Each tick is exactly one message, also if nodes fail. A tick that is up to 10 minutes late is still sent; of those that were
-missed for longer, only the latest. A time that daylight saving time skips is sent right after the gap,
-and a repeated one once.
+	return `Each tick sends exactly one message, even if nodes fail. A tick that is up to 10 minutes late is still sent.
+If several ticks are later than that, only the latest of them is sent.
+
+When daylight saving time skips the time of a tick, the tick is sent right after the gap. When it repeats that time, the
+tick is sent once.
 
 Weekdays are SUN to SAT, or 0 to 7 with 1 for Monday. Quartz and AWS count Sunday as 1.
 

@@ -24,9 +24,11 @@ type statsCmd struct {
 
 // Help is shown below the flags.
 func (c *statsCmd) Help() string {
-	return `Prints a line for each group of a queue: how many messages wait, are in flight (received and not yet acknowledged), or are
-delayed; how many dead letters the queue has, of all its groups; and how long the oldest message that is not done has
-been due. Unknown numbers are dashes, in JSON -1. The group with the queue's name also gets the messages of the
+	return `Prints a line for each group of a queue. It counts the messages that wait, are in flight or are delayed.
+A message is in flight from its delivery to its acknowledgement. The count of dead letters is for all groups of the
+queue together. The line also shows for how long the oldest unfinished message has been due.
+
+Unknown numbers are dashes, in JSON -1. The group with the queue's name also gets the messages of the
 queue's subscriptions, so they count there. Notes below the table say why messages wait although they are due.
 
 The last columns are the workers, the messages a second that came in and were finished in the last minute, and when

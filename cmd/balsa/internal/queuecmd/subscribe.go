@@ -26,8 +26,8 @@ type subscribeCmd struct {
 
 // Help is shown below the flags.
 func (c *subscribeCmd) Help() string {
-	return `No message is copied: the queue keeps track of what it has received from the topic. If the queue subscribes to the topic
-already, this changes the filter.
+	return `No message is copied: the queue reads the topic itself, and remembers its position there.
+If the queue is already subscribed to the topic, this command changes the subscription's filter.
 
 Examples:
   balsa queue subscribe invoices --to orders --filter '{"type": ["invoice"]}'
@@ -83,7 +83,8 @@ type unsubscribeCmd struct {
 
 // Help is shown below the flags.
 func (c *unsubscribeCmd) Help() string {
-	return `The messages of the topic are gone from the queue, also those that wait or are in flight. They stay in the topic.`
+	return `The queue stops delivering the topic's messages, even those that wait or are in flight.
+The topic itself keeps them.`
 }
 
 // Run ends the subscription.

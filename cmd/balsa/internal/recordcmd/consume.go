@@ -52,8 +52,9 @@ func warnOfStall(std *cli.Streams) func(error) {
 
 // Help is shown below the flags.
 func (c *ConsumeCmd) Help() string {
-	return `Formats are those of kcat: %v or %s value, %k key, %h headers, %t topic, %p partition, %o offset, %T time in
-milliseconds, %V or %S and %K the length of value and key, %% a percent sign, and \n \t \0 \xNN.
+	return `Formats are those of kcat. %v or %s is the value, %k the key, and %h the headers. %t is the topic, %p the
+partition, %o the offset, and %T the time in milliseconds. %V or %S is the length of the value, and %K that of the key.
+%% is a percent sign. The escapes \n \t \0 and \xNN work too.
 
 With a schema registry, keys and values that have a schema are printed as JSON.
 
