@@ -22,10 +22,10 @@ const confirmDelay = 5 * Period
 // confirmedSpans returns the spans that any node has confirmed, in order. There are none if a
 // release without leases has gone on.
 func (r *Reader) confirmedSpans(ctx context.Context) (spans []lease.Span, err error) {
-	all := slices.Clone(r.abandoned)
+	all := r.notedSpans()
 	var last int64
 	for _, head := range r.heads {
-		all, last = append(all, head.Confirmed...), max(last, head.Last)
+		last = max(last, head.Last)
 	}
 	if len(all) == 0 {
 		return nil, nil
@@ -47,15 +47,31 @@ func (r *Reader) confirmedSpans(ctx context.Context) (spans []lease.Span, err er
 	return spans, nil
 }
 
-// isConfirmed reports whether some node is known to have confirmed the round at a time.
-func (r *Reader) isConfirmed(round int64) bool {
-	has := func(s lease.Span) bool { return s.Each && s.From <= round && round <= s.To }
+// notedSpans returns the spans as the leases have them.
+func (r *Reader) notedSpans() []lease.Span {
+	all := slices.Clone(r.abandoned)
 	for _, head := range r.heads {
-		if slices.ContainsFunc(head.Confirmed, has) {
-			return true
-		}
+		all = append(all, head.Confirmed...)
 	}
-	return slices.ContainsFunc(r.abandoned, has)
+	return all
+}
+
+// isConfirmed reports whether some node is known to have confirmed a point between two times.
+func (r *Reader) isConfirmed(from, to int64) bool {
+	return slices.ContainsFunc(r.notedSpans(), func(s lease.Span) bool {
+		last := min(s.To, to) // the span's last point up to then
+		if s.To > to && s.Each {
+			last -= (last - s.From) % Period.Milliseconds()
+		} else if s.To > to {
+			last = s.From
+		}
+		return s.From <= to && from <= last
+	})
+}
+
+// mayBeConfirmed reports whether a time is in a span that does not say which of its rounds were confirmed.
+func (r *Reader) mayBeConfirmed(at int64) bool {
+	return slices.ContainsFunc(r.notedSpans(), func(s lease.Span) bool { return !s.Each && s.From <= at && at <= s.To })
 }
 
 // Gaps returns the gaps after the first confirmed point. The last one has no end.

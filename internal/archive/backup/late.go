@@ -6,15 +6,19 @@ import (
 
 	"balsa/internal/archive/store"
 	"balsa/raft"
+	"balsa/server/cluster"
 )
 
 // A node that has written entries also writes the next round. If that is missing, the node was
 // dead, cut off from the store, or too slow, and its groups end before the others.
 
-// commonPoint returns the round before the point if that is the last of a busy node.
+// commonPoint returns the round before an unconfirmed point if that is the last of a busy node.
 // Nodes seldom fail in the same instant, and a state of one moment is worth three seconds.
 // It goes back no further, because the records of the other nodes would be lost.
-func (r *Reader) commonPoint(ctx context.Context, point int64) (int64, error) {
+func (r *Reader) commonPoint(ctx context.Context, point int64, wanted func(*cluster.Topic) bool) (int64, error) {
+	if confirmed, err := r.isRoundConfirmed(ctx, point, point); confirmed || err != nil {
+		return point, err
+	}
 	before, seen := point-Period.Milliseconds(), map[raft.NodeID]bool{}
 	for n, err := range r.backward(ctx, kindEntries, Latest) {
 		if err != nil || n.time < before {
@@ -28,7 +32,7 @@ func (r *Reader) commonPoint(ctx context.Context, point int64) (int64, error) {
 			return 0, err
 		}
 		if len(table.sections) > 0 {
-			return before, nil
+			return r.goBack(ctx, point, before, wanted)
 		}
 	}
 	return point, nil

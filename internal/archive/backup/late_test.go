@@ -30,7 +30,7 @@ func TestALateNode(t *testing.T) {
 		if f.Must(err); len(late) != int(min(missed, 1)) || since != last {
 			t.Errorf("%d missed: %d late groups since %d, want %d", missed, len(late), since, last)
 		}
-		point, err := plan.reader.commonPoint(t.Context(), plan.Point)
+		point, err := plan.reader.commonPoint(t.Context(), plan.Point, plan.wanted)
 		if want := map[bool]int64{true: last, false: plan.Point}[missed < 2]; point != want || err != nil {
 			t.Errorf("%d missed: point %d, %v; want %d", missed, point, err, want)
 		}

@@ -16,6 +16,7 @@ type ledger struct {
 	changed bool    // since publish
 	rounds  []int64 // see Writer.Written
 	behind  int64
+	busy    int64 // the time of the last entries or snapshots that a restore needs
 }
 
 // written is an object in the ledger.
@@ -31,6 +32,16 @@ func (l *ledger) add(n name, open bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.objects, l.changed = append(l.objects, written{n, open}), true
+	if open && n.kind != kindMetadata {
+		l.busy = max(l.busy, n.time)
+	}
+}
+
+// publishStop puts a clean stop into the node's lease.
+func (l *ledger) publishStop(to Lease) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	to.Publish(false, func(p *lease.Progress) { p.Stop(l.busy) })
 }
 
 // writtenRounds is the most rounds that Writer.Written returns.

@@ -38,8 +38,7 @@ type Reader struct {
 	// Set by NewReader.
 	timelines []Timeline
 	heads     map[raft.NodeID]*lease.Progress // the ends of the nodes' backups, from their leases
-	released  map[raft.NodeID]bool            // the nodes that have stopped cleanly
-	unleased  []int32                         // the nodes whose lease the store has lost
+	released  map[raft.NodeID]bool            // the nodes that have released their lease
 	abandoned []lease.Span                    // confirmed in this timeline by nodes that have gone on to a later one
 	isOn      bool                            // the cluster has the setting backup
 	missing   []error                         // see Plan.Missing
@@ -59,7 +58,7 @@ func NewReader(ctx context.Context, s *store.Opened, at int64) (*Reader, error) 
 	}
 	r, err := newReader(ctx, retrying{s}, timelineAt(timelines, at))
 	r.timelines, r.heads, r.missing = timelines, headsIn(found.leases, r.timeline), found.missing
-	r.released, r.unleased = map[raft.NodeID]bool{}, found.lost
+	r.released = map[raft.NodeID]bool{}
 	for _, l := range found.leases {
 		r.released[raft.NodeID(l.Node)] = l.Released
 	}
@@ -139,6 +138,26 @@ func (r *Reader) newest(ctx context.Context, k kind, to int64) (name, error) {
 		return n, err
 	}
 	return name{}, ErrNoBackup
+}
+
+// beforeNext returns the last time before the next entries or snapshots after a time. If there are none, it
+// returns that time.
+func (r *Reader) beforeNext(ctx context.Context, at int64) (int64, error) {
+	for _, hour := range r.hours {
+		if hour < hourOf(at) {
+			continue
+		}
+		names, err := r.list(ctx, hour)
+		if err != nil {
+			return 0, err
+		}
+		for _, n := range names {
+			if n.time > at && (n.kind == kindEntries || n.kind == kindSnapshots) {
+				return n.time - 1, nil
+			}
+		}
+	}
+	return at, nil
 }
 
 // Point returns the time of the last complete round up to a time, in ms since 1970. A round is

@@ -65,21 +65,15 @@ func (q *Request) Plan(ctx context.Context) (*Plan, error) {
 	if errors.Is(err, ErrNoBackup) {
 		return nil, r.explainNoPoint(ctx, q.At)
 	}
-	if err == nil && q.At == Latest {
-		point, err = r.commonPoint(ctx, point)
-	}
 	wanted := func(t *cluster.Topic) bool {
 		return t.Protected() || len(q.Topics) == 0 || slices.Contains(q.Topics, t.Name)
+	}
+	if err == nil && q.At == Latest {
+		point, err = r.commonPoint(ctx, point, wanted)
 	}
 	asked := point
 	if err == nil && !q.Partial && !q.Exact {
 		point, err = r.WholeTransactions(ctx, point, wanted)
-	}
-	if err == nil && point != asked {
-		var lost bool
-		if lost, err = r.lacksObjects(ctx, asked, wanted); lost { // going back would hide the loss
-			point = asked
-		}
 	}
 	var p *Plan
 	if err == nil {

@@ -90,7 +90,6 @@ func (r *Reader) EarlierHint() string {
 type archive struct {
 	claim   lease.Claim // zero if neither its object nor a lease is left
 	leases  []*lease.Lease
-	lost    []int32 // the nodes whose lease is missing or damaged
 	missing []error
 }
 
@@ -108,8 +107,9 @@ func readArchive(ctx context.Context, s *store.Opened) (a archive, err error) {
 	if lost {
 		a.missing = append(a.missing, errNoClaim)
 	}
-	a.leases, a.lost, err = lease.ReadAll(ctx, s)
-	for _, node := range a.lost {
+	var nodes []int32
+	a.leases, nodes, err = lease.ReadAll(ctx, s)
+	for _, node := range nodes {
 		a.missing = append(a.missing,
 			fmt.Errorf("the store has lost %s, so nothing proves that it has the node's last rounds", lease.Name(node)))
 	}

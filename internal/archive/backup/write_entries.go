@@ -94,7 +94,8 @@ func collect(chains []*chain) (runs map[*chain]object.Run, failed error) {
 	return runs, failed
 }
 
-// pack divides runs among objects. There is at least one.
+// pack divides runs among objects. There is at least one. All but the last are full, so a reader can
+// tell whether it has the whole round.
 func pack(runs map[*chain]object.Run) []*bundle {
 	bundles := []*bundle{{}}
 	for c, run := range runs {
@@ -109,8 +110,12 @@ func pack(runs map[*chain]object.Run) []*bundle {
 				b.table.sections = append(b.table.sections, section{id: c.ID})
 			}
 			s := &b.table.sections[len(b.table.sections)-1]
-			s.chunks, b.parts, b.bytes = append(s.chunks, chunks[i]), append(b.parts, parts[i]), b.bytes+run[i].Size()
+			s.chunks, b.parts = append(s.chunks, chunks[i]), append(b.parts, parts[i])
+			b.bytes += chunks[i].Size()
 		}
+	}
+	if bundles[len(bundles)-1].bytes >= object.MaxBytes {
+		bundles = append(bundles, new(bundle))
 	}
 	return bundles
 }

@@ -99,6 +99,7 @@ func NewWriter(c Config) *Writer {
 	for _, n := range parseNames(progress.Objects) {
 		w.ledger.add(n, false)
 	}
+	w.ledger.busy = progress.Last
 	if progress.Since == 0 {
 		c.Lease.Publish(true, func(p *lease.Progress) { p.Since = time.Now().UnixMilli() - 1 })
 	}
@@ -191,6 +192,9 @@ func (w *Writer) Finish(ctx context.Context) error {
 	w.endMetadata(ctx)
 	if i := slices.IndexFunc(chains, func(c *chain) bool { return c.behind }); i >= 0 && err == nil {
 		err = fmt.Errorf("the backup of %s has not caught up", chains[i].Name)
+	}
+	if err == nil {
+		w.ledger.publishStop(w.Lease)
 	}
 	return err
 }

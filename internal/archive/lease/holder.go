@@ -72,8 +72,8 @@ type State struct {
 	Rival string `json:"rival,omitempty"`
 	// Timeline is the highest timeline that the disk or the store knows.
 	Timeline int `json:"timeline,omitempty"`
-	// Noted is the last confirmed point that the store has in this lease, in ms since 1970.
-	Noted int64 `json:"noted,omitempty"`
+	// Noted is the last span of confirmed points that the store has in this lease.
+	Noted Span `json:"noted,omitzero"`
 	// Written and Behind are the results of backup.Writer.Written. The Holder leaves them to its caller.
 	Written []int64 `json:"written,omitempty"`
 	Behind  int64   `json:"behind,omitempty"`

@@ -16,6 +16,9 @@ type Progress struct {
 	Confirmed []Span `json:"confirmed,omitempty"`
 	// Abandoned has the confirmed spans of earlier timelines, the oldest first.
 	Abandoned []Span `json:"abandoned,omitempty"`
+	// Stops are the latest times for which the node has stopped cleanly, the oldest first. A stop begins
+	// with the last round that had something to write, and ends at the next start. Until then To is 0.
+	Stops []Span `json:"stops,omitempty"`
 	// Objects are the base names of the node's latest objects. By them a reader notices that the
 	// store has lost the end of the backup.
 	Objects []string `json:"objects,omitempty"`
@@ -35,6 +38,7 @@ const (
 	// SpanGap is the longest time between two points that is no gap. A change of leaders skips some.
 	SpanGap  = 9 * time.Second
 	maxSpans = 64
+	maxStops = 16
 )
 
 // Point returns the last confirmed point, or 0.
@@ -68,4 +72,30 @@ func (p *Progress) Confirm(point int64) {
 		spans = slices.Delete(spans, closest, closest+1)
 	}
 	p.Confirmed = spans
+}
+
+// Forget drops the spans before a time, so that later ones need not be joined. The last of them stays,
+// because it begins a gap.
+func (p *Progress) Forget(before int64) {
+	for len(p.Confirmed) > 1 && p.Confirmed[1].From <= before {
+		p.Confirmed = p.Confirmed[1:]
+	}
+}
+
+// Stop notes a clean stop. since is the time of the last round that had something to write.
+func (p *Progress) Stop(since int64) {
+	p.Stops = append(slices.Clone(p.Stops[max(len(p.Stops)+1-maxStops, 0):]), Span{From: since})
+}
+
+// resume ends the last stop, unless an earlier start has done that.
+func (p *Progress) resume(now time.Time) {
+	if last := len(p.Stops) - 1; last >= 0 && p.Stops[last].To == 0 {
+		p.Stops = slices.Clone(p.Stops)
+		p.Stops[last].To = now.UnixMilli()
+	}
+}
+
+// WasStopped reports whether a time falls into a clean stop.
+func (p *Progress) WasStopped(at int64) bool {
+	return slices.ContainsFunc(p.Stops, func(s Span) bool { return s.From <= at && (s.To == 0 || at < s.To) })
 }

@@ -3,6 +3,7 @@ package lease
 import (
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestConfirmKeepsTheLongestGaps(t *testing.T) {
@@ -19,5 +20,27 @@ func TestConfirmKeepsTheLongestGaps(t *testing.T) {
 	}
 	if len(p.Confirmed) != maxSpans || p.Confirmed[0] != (Span{3000, 15_000, false}) {
 		t.Errorf("%d spans: %v", len(p.Confirmed), p.Confirmed)
+	}
+}
+
+func TestForgetKeepsTheBeginningOfAGap(t *testing.T) {
+	p := Progress{Confirmed: []Span{{1, 2, true}, {10, 20, true}, {100, 200, true}}}
+	if p.Forget(50); !slices.Equal(p.Confirmed, []Span{{10, 20, true}, {100, 200, true}}) {
+		t.Errorf("kept %v", p.Confirmed)
+	}
+}
+
+func TestAStopEndsAtTheNextStart(t *testing.T) {
+	var p Progress
+	for n := range int64(maxStops + 1) {
+		p.Stop(100 * n)
+		p.resume(time.UnixMilli(100*n + 10))
+		p.resume(time.UnixMilli(100*n + 50)) // after a crash
+	}
+	p.Stop(5000)
+	for at, want := range map[int64]bool{105: false, 199: false, 200: true, 209: true, 210: false, 9000: true} {
+		if p.WasStopped(at) != want {
+			t.Errorf("stopped at %d: want %t", at, want)
+		}
 	}
 }

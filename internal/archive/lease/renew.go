@@ -229,8 +229,8 @@ func (h *Holder) write(ctx context.Context, p period, version Version, put func(
 	if err == nil {
 		h.written, h.answered, h.pause = p.from, time.Now(), p.pause
 		h.state.Sequence, h.state.Full = version.Sequence, false
-		if l.Backup != nil {
-			h.state.Noted = l.Backup.Point()
+		if l.Backup != nil && len(l.Backup.Confirmed) > 0 {
+			h.state.Noted = l.Backup.Confirmed[len(l.Backup.Confirmed)-1]
 		}
 	} else {
 		h.pause = min(h.pause, p.pause) // the write may have landed

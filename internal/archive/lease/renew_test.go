@@ -89,6 +89,19 @@ func TestAHeartbeatCarriesTheConfirmedPoint(t *testing.T) {
 	})
 }
 
+func TestAStartEndsTheStop(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		n := w.running()
+		n.Publish(true, func(p *Progress) { p.Stop(7) })
+		time.Sleep(heartbeatInterval)
+		n.end()
+		w.must(n.start())
+		if p := n.Progress(); !p.WasStopped(7) || p.WasStopped(time.Now().UnixMilli()) {
+			w.Errorf("after the start the progress is %+v", p)
+		}
+	})
+}
+
 func TestTheWatchIsShortAfterABusyHolder(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.running()

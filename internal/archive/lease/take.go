@@ -27,6 +27,7 @@ func (h *Holder) take(ctx context.Context, l *Lease) error {
 	} else if err := h.keepAbandoned(ctx); err != nil {
 		return err
 	}
+	h.Publish(false, func(p *Progress) { p.resume(time.Now()) })
 	if !h.Backup { // its objects may be deleted by hand now
 		h.Publish(false, func(p *Progress) { *p = Progress{Confirmed: p.Confirmed} })
 	}

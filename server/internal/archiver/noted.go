@@ -16,9 +16,8 @@ type leases map[raft.NodeID]lease.State
 
 // canProve reports whether a restore can tell that a confirmed point is whole.
 func (l leases) canProve(point int64) bool {
-	var noted, round int64 // round is the last one with an object up to the point
+	var round int64 // the last one with an object up to the point
 	for _, s := range l {
-		noted = max(noted, s.Noted)
 		if n, _ := slices.BinarySearch(s.Written, point+1); n > 0 {
 			round = max(round, s.Written[n-1])
 		} else if len(s.Written) > 0 { // the earlier ones are unknown
@@ -27,10 +26,20 @@ func (l leases) canProve(point int64) bool {
 	}
 	for _, s := range l {
 		if !slices.Contains(s.Written, round) || s.Behind >= round {
-			return noted >= round
+			return l.hasNoted(func(noted lease.Span) bool { return noted.From <= point && round <= noted.To })
 		}
 	}
 	return true
+}
+
+// hasNoted reports whether the last span of some lease matches.
+func (l leases) hasNoted(matches func(lease.Span) bool) bool {
+	for _, s := range l {
+		if matches(s.Noted) {
+			return true
+		}
+	}
+	return false
 }
 
 // isFirst reports whether a node has the lowest id of those that can write their lease.
@@ -48,6 +57,8 @@ func (p *proof) advance(point int64, l leases) {
 	// In a busy cluster the leases may never prove the latest point. So an earlier one is kept until they do.
 	if p.waiting != 0 && l.canProve(p.waiting) {
 		p.reported, p.waiting = p.waiting, 0
+	} else if l.hasNoted(func(noted lease.Span) bool { return noted.From > p.waiting }) { // it was skipped
+		p.waiting = 0
 	}
 	if p.point = max(p.point, point); p.point <= p.reported {
 		return

@@ -7,7 +7,12 @@ import (
 )
 
 func TestPointIsReportedWhenTheStoreProvesIt(t *testing.T) {
-	node := func(noted int64, written ...int64) lease.State { return lease.State{Noted: noted, Written: written} }
+	node := func(noted int64, written ...int64) lease.State {
+		return lease.State{Noted: lease.Span{To: noted}, Written: written}
+	}
+	afterGap := func(from, to int64, written ...int64) lease.State {
+		return lease.State{Noted: lease.Span{From: from, To: to}, Written: written}
+	}
 	var p proof
 	for _, step := range []struct {
 		name            string
@@ -22,6 +27,8 @@ func TestPointIsReportedWhenTheStoreProvesIt(t *testing.T) {
 		{"one has not answered", 33, 30, node(9, 33), node(0)},
 		{"one is many rounds ahead", 36, 30, node(9, 39, 42, 45, 48), node(9, 3)},
 		{"all wrote, but a group was behind", 51, 33, node(33, 51), lease.State{Written: []int64{51}, Behind: 51}},
+		{"the lease has skipped that point", 57, 33, afterGap(54, 54, 51, 54, 57), node(0, 3)},
+		{"it has the next one", 60, 57, afterGap(54, 57, 51, 54, 57, 60), node(0, 3)},
 	} {
 		if p.advance(step.confirmed, leases{1: step.first, 2: step.second}); p.reported != step.want {
 			t.Errorf("%s: reports %d, want %d", step.name, p.reported, step.want)
