@@ -40,31 +40,53 @@ func (r *Reader) lastEven(ctx context.Context, point int64, image *cluster.Image
 		if at == point {
 			end = point
 		}
-		if r.wasStopped(end, end >= latest, image) {
+		if r.wasStopped(end, image) {
 			return end, nil
 		}
-		if even, err := r.isEven(ctx, round.time, at, image); even || err != nil {
-			return end, err
+		if even, err := r.isEven(ctx, round.time, at, image); err != nil {
+			return 0, err
+		} else if even {
+			return r.withConfirmedSnapshots(ctx, end, at)
 		}
 		at = round.time - 1
 	}
 }
 
+// withConfirmedSnapshots moves an even point to later snapshots, up to a time, if they are confirmed. They
+// have the entries of their round, which then needs no other object.
+func (r *Reader) withConfirmedSnapshots(ctx context.Context, point, upTo int64) (int64, error) {
+	for n, err := range r.backward(ctx, kindSnapshots, upTo) {
+		if err != nil || n.time <= point {
+			return point, err
+		}
+		if r.isConfirmed(n.time, upTo) {
+			return n.time, nil
+		}
+		upTo = n.time - 1
+	}
+	return point, nil
+}
+
 // wasStopped reports whether all nodes have stopped cleanly, and had nothing to write after a point. One
 // stopped node proves nothing: it may have started again, and be cut off from the store.
-func (r *Reader) wasStopped(point int64, isLatest bool, image *cluster.Image) bool {
+func (r *Reader) wasStopped(point int64, image *cluster.Image) bool {
 	for node := range image.Brokers {
-		head := r.heads[node]
-		if head == nil {
-			return false
-		}
-		// Release 0.6 has neither stops nor exact spans. It only releases its lease.
-		isOld := !slices.ContainsFunc(head.Confirmed, func(s lease.Span) bool { return s.Each })
-		if !head.WasStopped(point) && (!isOld || !isLatest || !r.released[node]) {
+		if head := r.heads[node]; head == nil || !head.WasStopped(point) {
 			return false
 		}
 	}
 	return true
+}
+
+// isOldStop reports whether all nodes have released their leases, and these are of release 0.6 or earlier.
+// Such leases have neither stops nor exact spans.
+func (r *Reader) isOldStop(image *cluster.Image) bool {
+	for node := range image.Brokers {
+		if !r.released[node] {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(r.notedSpans(), func(s lease.Span) bool { return s.Each })
 }
 
 // isEven judges the round at a time. The restore ends at upTo, which is before the next round.
@@ -72,11 +94,14 @@ func (r *Reader) isEven(ctx context.Context, at, upTo int64, image *cluster.Imag
 	if confirmed, err := r.isRoundConfirmed(ctx, at, upTo); confirmed || err != nil {
 		return confirmed, err
 	}
-	// Without exact spans, a missing node counts as idle unless it was busy a moment before.
-	since := at
-	if r.mayBeConfirmed(at) {
+	// All nodes must have written the round. Only where no exact span can tell, a missing node counts as
+	// idle, unless it was busy since an earlier time.
+	since, spans := at, r.notedSpans()
+	switch {
+	case r.mayBeConfirmed(at):
 		since = at - (lease.SpanGap + Period).Milliseconds()
-	} else if !slices.ContainsFunc(r.notedSpans(), func(s lease.Span) bool { return s.From <= at }) {
+	case !slices.ContainsFunc(spans, func(s lease.Span) bool { return s.From <= at }), // before the first point
+		!slices.ContainsFunc(spans, func(s lease.Span) bool { return s.From > at }) && r.isOldStop(image):
 		since = at - staleAge.Milliseconds()
 	}
 	last, err := r.lastRounds(ctx, since, at)

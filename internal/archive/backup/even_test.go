@@ -47,9 +47,14 @@ func (f *pair) setOtherLease(released bool, change func(*lease.Progress)) {
 	p := lease.Progress{Last: f.even}
 	p.Confirm(f.even)
 	change(&p)
-	b, err := json.Marshal(lease.Lease{Claim: f.claim, Node: 2, Process: "q", Released: released, Backup: &p})
+	f.setLease(lease.Lease{Claim: f.claim, Node: 2, Released: released, Backup: &p})
+}
+
+func (f *pair) setLease(l lease.Lease) {
+	l.Process = "q"
+	b, err := json.Marshal(l)
 	f.Must(err)
-	f.Store.Set(lease.Name(2), b)
+	f.Store.Set(lease.Name(l.Node), b)
 }
 
 // transact commits a transaction, and returns the round that has it.
@@ -203,8 +208,6 @@ func TestACleanStopIsEven(t *testing.T) {
 
 	f.setOtherLease(true, func(*lease.Progress) {}) // its last round has failed
 	f.endsAt(Latest, f.even)
-	f.setOtherLease(true, func(p *lease.Progress) { p.Confirmed[0].Each = false }) // release 0.6
-	f.endsAt(Latest, stop)
 	f.setOtherLease(true, func(p *lease.Progress) { p.Stop(f.even) })
 	f.endsAt(Latest, stop)
 
@@ -216,6 +219,48 @@ func TestACleanStopIsEven(t *testing.T) {
 	f.round()
 	f.endsAt(stop+Period.Milliseconds(), stop+1)
 	f.endsAt(Latest, stop+1)
+}
+
+// Release 0.6 notes no stop, and only releases its leases.
+func TestACleanStopOfRelease06(t *testing.T) {
+	for _, behind := range []bool{false, true} {
+		f := newPair(t)
+		last := f.transact()
+		f.round()
+		if behind {
+			table := entriesTable{sections: []section{{id: f.Leader().ID}}}
+			path := f.writer.Timeline.path(newName(last, 2, 0, kindEntries))
+			f.Must(object.Put(t.Context(), f.Store, path, withTable(&table, nil)))
+		}
+		for node := range int32(2) {
+			p := lease.Progress{Last: last, Confirmed: []lease.Span{{From: f.even, To: f.even}}}
+			f.setLease(lease.Lease{Claim: f.claim, Node: node + 1, Released: true, Backup: &p})
+		}
+		f.endsAt(Latest, map[bool]int64{false: last, true: f.even}[behind])
+	}
+}
+
+func TestANodeThatNeverHadALeaseHasLostNoProof(t *testing.T) {
+	f := newPair(t)
+	image := *f.Image
+	image.Brokers = map[raft.NodeID]cluster.Broker{1: {ID: 1}, 2: {ID: 2}, 3: {ID: 3}}
+	image.Version++
+	f.Image = &image
+	f.transact()
+	f.round()
+	f.endsAt(Latest, f.even)
+}
+
+// A snapshot has the new entries of a round, so that round has no other object.
+func TestARestoreGoesBackNoFurtherThanConfirmedSnapshots(t *testing.T) {
+	f := newPair(t)
+	f.confirm(f.round())
+	f.writer.Suspect(f.now.UnixMilli())
+	snapshots := f.transact()
+	f.confirm(snapshots)
+	uneven := f.transact()
+	f.round()
+	f.endsAt(uneven, snapshots)
 }
 
 // Node 2 crashes after a busy round, and node 1 takes over.

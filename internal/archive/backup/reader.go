@@ -38,7 +38,7 @@ type Reader struct {
 	// Set by NewReader.
 	timelines []Timeline
 	heads     map[raft.NodeID]*lease.Progress // the ends of the nodes' backups, from their leases
-	released  map[raft.NodeID]bool            // the nodes that have released their lease
+	released  map[raft.NodeID]bool            // lease.Lease.Released for each lease, of any timeline
 	abandoned []lease.Span                    // confirmed in this timeline by nodes that have gone on to a later one
 	isOn      bool                            // the cluster has the setting backup
 	missing   []error                         // see Plan.Missing

@@ -46,7 +46,9 @@ func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func
 		return 0, fmt.Errorf("%w: some partitions end earlier than others, so transactions would be partial at %s. "+
 			"It is last whole with --at %s", ErrIncomplete, FormatTime(point), FormatTime(even))
 	}
-	if doubt := r.lostProof(point, v.Image); doubt != "" {
+	if doubt, err := r.lostProof(ctx, point, v.Image); err != nil {
+		return 0, err
+	} else if doubt != "" {
 		return 0, fmt.Errorf("%w: %s, so nothing proves that transactions are whole at %s. "+
 			"They are last whole with --at %s", ErrIncomplete, doubt, FormatTime(point), FormatTime(even))
 	}
@@ -55,16 +57,20 @@ func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func
 
 // lostProof returns the reason why the store may have lost the confirmation of a point, or "". The cluster
 // may have reported that point, so a restore must not end before it unasked.
-func (r *Reader) lostProof(point int64, image *cluster.Image) string {
+func (r *Reader) lostProof(ctx context.Context, point int64, image *cluster.Image) (string, error) {
+	if r.mayBeConfirmed(point) {
+		return "the leases do not say which rounds were confirmed then", nil
+	}
 	for _, node := range slices.Sorted(maps.Keys(image.Brokers)) {
-		if len(r.heads) > 0 && r.heads[node] == nil {
-			return "the store lacks " + lease.Name(int32(node))
+		if _, hasLease := r.released[node]; hasLease || len(r.released) == 0 {
+			continue
+		}
+		// A node that has never reached the store has neither a lease nor a round.
+		if last, err := r.lastRound(ctx, node, Latest); last > 0 || err != nil {
+			return "the store has lost " + lease.Name(int32(node)), err
 		}
 	}
-	if r.mayBeConfirmed(point) {
-		return "the leases do not say which rounds were confirmed then"
-	}
-	return ""
+	return "", nil
 }
 
 // goBack returns the earlier of two points. But if the store has lost an object that the later one needs,

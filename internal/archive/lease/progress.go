@@ -16,7 +16,7 @@ type Progress struct {
 	Confirmed []Span `json:"confirmed,omitempty"`
 	// Abandoned has the confirmed spans of earlier timelines, the oldest first.
 	Abandoned []Span `json:"abandoned,omitempty"`
-	// Stops are the latest times for which the node has stopped cleanly, the oldest first. A stop begins
+	// Stops are the last periods in which the node was cleanly stopped, the oldest first. A stop begins
 	// with the last round that had something to write, and ends at the next start. Until then To is 0.
 	Stops []Span `json:"stops,omitempty"`
 	// Objects are the base names of the node's latest objects. By them a reader notices that the

@@ -139,7 +139,8 @@ func (a *Archiver) confirm(w *workers, reports []*backup.Report, all leases) {
 		// One node's lease suffices, and each renewal costs requests.
 		needed := next.point > before.Point() && next.reported < next.point &&
 			all.isFirst(raft.NodeID(a.Settings.NodeID))
-		expired := next.point - a.retention().Keep().Milliseconds()
+		retention := max(a.retention(), backup.Retention(a.freezes().Retention()))
+		expired := next.point - retention.Keep().Milliseconds()
 		a.lease.Publish(endsGap || needed, func(p *lease.Progress) {
 			p.Forget(expired)
 			p.Confirm(next.point)
