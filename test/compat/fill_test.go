@@ -22,7 +22,6 @@ import (
 // group, and configs.
 type topics struct {
 	compacted map[string]string // by key
-	quotas    string
 }
 
 func newTopics(u *upgrade) *topics {
@@ -50,7 +49,7 @@ func newTopics(u *upgrade) *topics {
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1e9}},
 	}})
 	u.Must(err)
-	return &topics{u.latest("compacted"), u.settings()}
+	return &topics{u.latest("compacted")}
 }
 
 // goOn checks the latest value of each key, the configs and the group's offsets, and writes more
@@ -65,8 +64,9 @@ func (p *topics) goOn(u *upgrade) {
 			}
 		}
 	}
-	if now := u.settings(); now != p.quotas {
-		u.Errorf("configs and quotas are %s, were %s", now, p.quotas)
+	const set = "log.retention.ms=123456789 {user=ada} [producer_byte_rate=1000000000.000000]"
+	if now := u.settings(); now != set {
+		u.Errorf("configs and quotas are %s, want %s", now, set)
 	}
 	u.new("produce", "none", u.file("more", 10, 5), "--key-separator", ":")
 	if rest := strings.Count(u.new("consume", "none", "--group", "readers", "--exit"), "\n"); rest != 160 {
