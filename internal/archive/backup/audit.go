@@ -166,7 +166,7 @@ func (a *auditor) excuseExpired(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	oldest, err := r.oldest(ctx, func(name) bool { return true })
+	oldest, err := r.oldest(ctx, 0, func(name) bool { return true })
 	if err != nil && !errors.Is(err, ErrNoBackup) {
 		return err
 	}

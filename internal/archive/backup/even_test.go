@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -48,13 +47,6 @@ func (f *pair) setOtherLease(released bool, change func(*lease.Progress)) {
 	p.Confirm(f.even)
 	change(&p)
 	f.setLease(lease.Lease{Claim: f.claim, Node: 2, Released: released, Backup: &p})
-}
-
-func (f *pair) setLease(l lease.Lease) {
-	l.Process = "q"
-	b, err := json.Marshal(l)
-	f.Must(err)
-	f.Store.Set(lease.Name(l.Node), b)
 }
 
 // transact commits a transaction, and returns the round that has it.
@@ -187,7 +179,6 @@ func TestARoundWithoutItsLastPartIsNotEven(t *testing.T) {
 			}
 			return fault
 		})
-		f.Produce(7, 1, "transfer") // so that the first part has a transaction
 		large := f.transact()
 		f.roundOfAnotherNode(large)
 		f.roundOfAnotherNode(large + Period.Milliseconds())

@@ -47,9 +47,14 @@ func (l *testLease) Progress() lease.Progress { return l.progress }
 
 func (l *testLease) Publish(_ bool, change func(*lease.Progress)) {
 	change(&l.progress)
-	b, err := json.Marshal(lease.Lease{Claim: l.f.claim, Node: 1, Version: lease.Version{Process: "p"}, Backup: &l.progress})
-	l.f.Must(err)
-	l.f.Store.Set(lease.Name(1), b)
+	l.f.setLease(lease.Lease{Claim: l.f.claim, Node: 1, Backup: &l.progress})
+}
+
+func (f *fixture) setLease(l lease.Lease) {
+	l.Process = "p"
+	b, err := json.Marshal(l)
+	f.Must(err)
+	f.Store.Set(lease.Name(l.Node), b)
 }
 
 const retention = Retention(24 * time.Hour)

@@ -59,11 +59,11 @@ func (r *Reader) notedSpans() []lease.Span {
 // isConfirmed reports whether some node is known to have confirmed a point between two times.
 func (r *Reader) isConfirmed(from, to int64) bool {
 	return slices.ContainsFunc(r.notedSpans(), func(s lease.Span) bool {
-		last := min(s.To, to) // the span's last point up to then
-		if s.To > to && s.Each {
-			last -= (last - s.From) % Period.Milliseconds()
-		} else if s.To > to {
-			last = s.From
+		last := s.From // the span's last known point up to then
+		if s.To <= to {
+			last = s.To
+		} else if s.Each {
+			last = to - (to-s.From)%Period.Milliseconds()
 		}
 		return s.From <= to && from <= last
 	})

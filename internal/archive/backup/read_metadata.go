@@ -42,7 +42,7 @@ const cachedSeries = 3
 
 // First returns the time of the oldest metadata, in ms since 1970. No restore goes further back.
 func (r *Reader) First(ctx context.Context) (int64, error) {
-	n, err := r.oldest(ctx, name.isCopy)
+	n, err := r.oldest(ctx, 0, name.isCopy)
 	return n.time, err
 }
 
@@ -83,7 +83,7 @@ func (r *Reader) Version(ctx context.Context, at int64) (best Version, _ error) 
 // firstVersion returns the oldest metadata that can be read, if it is not after a time.
 func (r *Reader) firstVersion(ctx context.Context, to int64) (Version, error) {
 	for after := int64(-1); ; {
-		n, err := r.oldest(ctx, func(n name) bool { return n.isCopy() && after < n.time && n.time <= to })
+		n, err := r.oldest(ctx, after+1, func(n name) bool { return n.isCopy() && n.time <= to })
 		if err != nil {
 			return Version{}, err
 		}

@@ -143,21 +143,11 @@ func (r *Reader) newest(ctx context.Context, k kind, to int64) (name, error) {
 // beforeNext returns the last time before the next entries or snapshots after a time. If there are none, it
 // returns that time.
 func (r *Reader) beforeNext(ctx context.Context, at int64) (int64, error) {
-	for _, hour := range r.hours {
-		if hour < hourOf(at) {
-			continue
-		}
-		names, err := r.list(ctx, hour)
-		if err != nil {
-			return 0, err
-		}
-		for _, n := range names {
-			if n.time > at && (n.kind == kindEntries || n.kind == kindSnapshots) {
-				return n.time - 1, nil
-			}
-		}
+	next, err := r.oldest(ctx, at+1, func(n name) bool { return n.kind == kindEntries || n.kind == kindSnapshots })
+	if errors.Is(err, ErrNoBackup) {
+		return at, nil
 	}
-	return at, nil
+	return next.time - 1, err
 }
 
 // Point returns the time of the last complete round up to a time, in ms since 1970. A round is
@@ -197,14 +187,17 @@ func (r *Reader) Point(ctx context.Context, at int64) (int64, error) {
 	return point, err
 }
 
-// oldest returns the first object that matches. The error may be ErrNoBackup.
-func (r *Reader) oldest(ctx context.Context, matches func(name) bool) (name, error) {
+// oldest returns the first object from a time on that matches. The error may be ErrNoBackup.
+func (r *Reader) oldest(ctx context.Context, from int64, matches func(name) bool) (name, error) {
 	for _, hour := range r.hours {
+		if hour < hourOf(from) {
+			continue
+		}
 		names, err := r.list(ctx, hour)
 		if err != nil {
 			return name{}, err
 		}
-		if i := slices.IndexFunc(names, matches); i >= 0 {
+		if i := slices.IndexFunc(names, func(n name) bool { return n.time >= from && matches(n) }); i >= 0 {
 			return names[i], nil
 		}
 	}

@@ -42,7 +42,7 @@ func (l leases) hasNoted(matches func(lease.Span) bool) bool {
 	return false
 }
 
-// isFirst reports whether a node has the lowest id of those that can write their lease.
+// isFirst reports whether a node has the lowest id among the nodes that hold their lease.
 func (l leases) isFirst(node raft.NodeID) bool {
 	for other, s := range l {
 		if other < node && s.Held {

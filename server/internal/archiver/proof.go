@@ -100,7 +100,7 @@ func (a *Archiver) checkStore(ctx context.Context, node raft.NodeID, told *lease
 	return now
 }
 
-// leasesOf adds this node, and those that have not answered, to the states of its peers.
+// leasesOf adds this node, and the peers that have not answered, to the states of the other peers.
 func (a *Archiver) leasesOf(peers map[raft.NodeID]*nodeState, before leases) leases {
 	all := leases{}
 	for node := range a.Machine.Image().Brokers {

@@ -31,7 +31,7 @@ records. It then waits until the source gets no new records, has no open transac
 A promotion cannot be undone. If the command is interrupted, repeat it.`
 }
 
-// Run promotes, or shows what stands in the way.
+// Run promotes, or shows the obstacles.
 func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.All == (len(c.Topics) > 0) {
 		return cli.Usagef("", "name the topics with --topics, or give --all")

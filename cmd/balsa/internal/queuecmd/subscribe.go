@@ -83,7 +83,7 @@ type unsubscribeCmd struct {
 
 // Help is shown below the flags.
 func (c *unsubscribeCmd) Help() string {
-	return `The queue stops delivering the topic's messages, even those that wait or are in flight.
+	return `The queue stops delivering the topic's messages, even if they are waiting or in flight.
 The topic itself keeps them.`
 }
 
