@@ -153,6 +153,9 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 	if login != nil {
 		base = append(base, kgo.SASL(login))
 	}
+	if c.OnlyRecords {
+		base = append(base, steadyRetries(c.Timeout)...)
+	}
 	client, err := kgo.NewClient(append(base, opts...)...)
 	if err != nil {
 		dialer.Close()
@@ -173,6 +176,17 @@ func (c *Connection) dialAs(ctx context.Context, id *Identity, opts []kgo.Opt) (
 		return nil, refused
 	}
 	return nil, id.pingError(ctx, how, answering[0], err)
+}
+
+// steadyRetries returns the options of a client that repeats a request at a steady pace until the timeout. An
+// isolated node names brokers that may be down, and the client picks among them at random. By default it
+// doubles its pause after each failure, so a few unlucky picks would use up the time.
+func steadyRetries(timeout time.Duration) []kgo.Opt {
+	const pause = 250 * time.Millisecond // the default after the first failure
+	return []kgo.Opt{
+		kgo.RetryBackoffFn(func(int) time.Duration { return pause }),
+		kgo.RequestRetries(int(timeout/pause) + 1),
+	}
 }
 
 // closeUnused closes a client that the command has never used. A member of a group has begun to join by
