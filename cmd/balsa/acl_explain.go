@@ -29,7 +29,7 @@ func (c *aclExplainCmd) Help() string {
 	return `Example:
   balsa acl explain --user alice --topic orders-eu
 A consumer needs to read both its topics and its --group. Without ACLs, --cluster may allow some operations on topics
-as well: who may create on the cluster may create each topic.`
+as well. A user with Create on the cluster may create any topic.`
 }
 
 // explainedOperation is the answer for one operation.

@@ -46,7 +46,7 @@ type rootCmd struct {
 	Backup       backupcmd.Cmd        `cmd:"" help:"List and verify the backup in an archive, or ask for new snapshots."`
 	Archive      backupcmd.ArchiveCmd `cmd:"" help:"Copy an archive to another place or key."`
 	Restore      backupcmd.RestoreCmd `cmd:"" help:"Make a new cluster from a backup, or bring a deleted topic back."`
-	Doctor       doctor.Cmd           `cmd:"" help:"Find out what is wrong between this machine and a cluster, and how to mend it."`
+	Doctor       doctor.Cmd           `cmd:"" help:"Find faults between this machine and a cluster, and suggest remedies."`
 	Top          topCmd               `cmd:"" help:"Watch the traffic of topics, and how far groups are behind."`
 	User         userCmd              `cmd:"" help:"Create, list and delete users and their access keys, and change passwords."`
 	ACL          aclCmd               `cmd:"" name:"acl" help:"Say who may do what, and find out why something is allowed or refused."`

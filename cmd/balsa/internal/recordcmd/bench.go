@@ -18,7 +18,7 @@ import (
 // BenchCmd has the three loads.
 type BenchCmd struct {
 	Produce  produceCmd  `cmd:"" help:"Write records; latency is from the intended send to the acknowledgement."`
-	Consume  consumeCmd  `cmd:"" help:"Read what the topic holds, as fast as possible."`
+	Consume  consumeCmd  `cmd:"" help:"Read the topic's records as fast as possible."`
 	EndToEnd endToEndCmd `cmd:"" name:"end-to-end" aliases:"e2e" help:"Write and read at once; latency is from the intended send to the receipt."`
 }
 
