@@ -120,7 +120,7 @@ long: build ## run the tests that make test and make e2e shorten, at full length
 
 RACE := CGO_ENABLED=1 $(GOTEST) -race -short -p 3 -parallel 4
 # Packages that start no goroutine, and the tools of tests.
-NO_RACE := /(test/.*|deploy/.*|protocol|rules/(queueing|routing|schedule)|server/(config|filter|group|streams|txn))$$
+NO_RACE := /(test/.*|deploy/.*|protocol|rules/(filter|queueing|routing|schedule)|server/config|coordinator/(group|streams|txn))$$
 
 race: ## run the unit tests under the race detector, except those in test/slow-under-race
 	$(RACE) -skip "^($$(grep ^Test test/slow-under-race | paste -sd '|' -))$$" \

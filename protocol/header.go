@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/response"
+	"balsa/protocol/response"
 )
 
 // minHeaderLen is the length of API key, API version and correlation id, with which all request

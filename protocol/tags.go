@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/tagged"
+	"balsa/protocol/tagged"
 )
 
 // These tagged fields extend Kafka's messages. The same number means different things in different

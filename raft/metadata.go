@@ -11,8 +11,8 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"balsa/internal/boltfile"
 	"balsa/log/vfs"
+	"balsa/raft/internal/boltfile"
 	"balsa/raft/internal/directory"
 )
 

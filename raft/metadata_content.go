@@ -12,7 +12,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"balsa/internal/boltfile"
+	"balsa/raft/internal/boltfile"
 )
 
 // The buckets of raft-boltdb.

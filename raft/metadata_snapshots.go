@@ -18,9 +18,9 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"balsa/internal/boltfile"
 	"balsa/internal/diskerr"
 	"balsa/log/vfs"
+	"balsa/raft/internal/boltfile"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"balsa/internal/boltfile"
+	"balsa/raft/internal/boltfile"
 )
 
 // metadataStore is the library's LogStore, StableStore and SnapshotStore in the metadata group.

@@ -15,7 +15,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"balsa/internal/boltfile"
+	"balsa/raft/internal/boltfile"
 	"balsa/raft/internal/directory"
 )
 

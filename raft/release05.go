@@ -3,8 +3,8 @@ package raft
 import (
 	"strings"
 
-	"balsa/internal/peererr"
 	"balsa/raft/internal/link"
+	"balsa/raft/peererr"
 )
 
 // This file has what serves only to talk to nodes of release 0.5.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"balsa/internal/peererr"
 	"balsa/raft/internal/link"
+	"balsa/raft/peererr"
 )
 
 func TestErrorTextsOfRelease05(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"balsa/internal/peererr"
 	"balsa/raft/internal/link"
+	"balsa/raft/peererr"
 )
 
 // Codes of errors that the caller recognizes with errors.Is. A code is the first byte of an error

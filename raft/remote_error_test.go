@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"balsa/internal/peererr"
 	"balsa/raft/internal/link"
+	"balsa/raft/peererr"
 )
 
 func TestRemoteErrorsHaveCodes(t *testing.T) {

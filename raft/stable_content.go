@@ -8,7 +8,7 @@ import (
 	"github.com/google/btree"
 	"go.etcd.io/bbolt"
 
-	"balsa/internal/boltfile"
+	"balsa/raft/internal/boltfile"
 )
 
 // The buckets of the term store. Earlier releases ignore those that they do not know.

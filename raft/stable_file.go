@@ -11,7 +11,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"balsa/internal/boltfile"
+	"balsa/raft/internal/boltfile"
 )
 
 // StableFile is the name of the file of terms and votes in HostConfig.Dir.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"syscall"
 
-	"balsa/server/admin"
 	"balsa/server/config"
-	"balsa/server/internal/status"
+	"balsa/server/monitor/admin"
+	"balsa/server/monitor/status"
 )
 
 // openStatus creates the part that describes this node to commands, probes, Prometheus and the console.

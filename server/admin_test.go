@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"balsa/server/config"
-	"balsa/server/internal/membership"
+	"balsa/server/control/membership"
 	"balsa/test/harness"
 )
 

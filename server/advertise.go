@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"balsa/server/config"
-	"balsa/server/handler"
-	"balsa/server/internal/advertise"
-	"balsa/server/internal/leadership"
+	"balsa/server/control/leadership"
+	"balsa/server/kafka/advertise"
+	"balsa/server/kafka/handler"
 )
 
 // guide gives a listener a Guide if it advertises localhost, and other machines reach it.

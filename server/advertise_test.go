@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/platform"
 	"balsa/server/config"
+	"balsa/server/platform"
 )
 
 // publicSocket listens on the loopback interface, and claims to listen on all.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
-	"balsa/internal/rules/routing"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 	"balsa/server/access"
-	"balsa/server/internal/amqpserver"
-	"balsa/server/network"
+	"balsa/server/amqp"
+	"balsa/server/kafka/network"
 )
 
 // openAMQP creates the front end for clients of RabbitMQ, and opens its sockets if it has an address.

@@ -9,11 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/amqp"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -5,8 +5,8 @@ import (
 	"crypto/x509/pkix"
 	"testing"
 
-	"balsa/internal/amqp"
 	"balsa/internal/testenv"
+	"balsa/protocol/amqp"
 	"balsa/server/config"
 	"balsa/test/harness/amqpclient"
 )

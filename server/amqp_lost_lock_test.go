@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
+	"balsa/protocol/amqp"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 )
 

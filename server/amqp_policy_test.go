@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
 	"balsa/server/config"
+	"balsa/server/platform"
 	"balsa/test/harness"
 	"balsa/test/harness/amqpclient"
 )

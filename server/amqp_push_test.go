@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 )
 

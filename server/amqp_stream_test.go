@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
+	"balsa/protocol/amqp"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 )
 

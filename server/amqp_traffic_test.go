@@ -3,9 +3,9 @@ package server
 import (
 	"testing"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
 	"balsa/internal/timers"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
+	"balsa/protocol/amqp"
 	"balsa/server/config"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 )
 

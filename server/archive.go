@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/archive/replica"
-	"balsa/server/cluster"
-	"balsa/server/internal/archiver"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/server/archive/archiver"
+	"balsa/server/metadata"
+	"balsa/server/partition/replica"
 )
 
 // Led returns the partitions and coordinator shards that this broker leads. The simulation compares

@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/archive/store"
-	"balsa/internal/archive/store/storetest"
-	"balsa/internal/platform"
 	"balsa/protocol/queue"
 	"balsa/server/config"
+	"balsa/server/platform"
+	"balsa/server/platform/store"
+	"balsa/server/platform/store/storetest"
 )
 
 // A single node is its own controller, which makes about 3,000 of these requests. So three nodes stay

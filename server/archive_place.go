@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"balsa/internal/archive/store"
-	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/server/config"
+	"balsa/server/platform"
+	"balsa/server/platform/store"
 )
 
 // checkArchivePlace refuses an archive in the data directory, because it would be lost or deleted with

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"balsa/internal/platform"
 	"balsa/server/config"
+	"balsa/server/platform"
 )
 
 func TestArchiveInTheDataDirectory(t *testing.T) {

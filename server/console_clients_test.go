@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"balsa/server/config"
-	"balsa/server/peer"
+	"balsa/server/node/peer"
 )
 
 // One node with a console is enough to see the clients of all nodes.

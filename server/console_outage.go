@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/registering"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/registering"
 	"balsa/server/access"
-	"balsa/server/acl"
 )
 
 // outageAge is how long all pages share one look at the partitions.

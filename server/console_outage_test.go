@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
 	"balsa/server/access"
-	"balsa/server/acl"
 )
 
 func TestOutageView(t *testing.T) {

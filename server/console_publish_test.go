@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/acl"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
 	"balsa/test/harness/amqpclient"
 )

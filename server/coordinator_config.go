@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"balsa/server/config"
-	"balsa/server/group"
-	"balsa/server/txn"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/txn"
 )
 
 func checkCoordinatorConfig(c *config.Config) error {

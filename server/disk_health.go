@@ -5,12 +5,12 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/nodestate"
 	"balsa/internal/timers"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/nodestate"
 	"balsa/raft"
-	"balsa/server/internal/health"
-	"balsa/server/internal/membership"
+	"balsa/server/control/membership"
+	"balsa/server/node/health"
 )
 
 // newMonitor returns the monitor of this node's disk.

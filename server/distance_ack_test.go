@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -6,11 +6,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
-	"balsa/server/cluster"
-	"balsa/server/share"
+	"balsa/protocol/rules/routing"
+	"balsa/server/metadata"
+	"balsa/server/queue/share"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/platform"
-	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/metadata"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -26,11 +26,11 @@ import (
 
 	"balsa/internal/testenv"
 	"balsa/protocol"
-	"balsa/server/cluster"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
+	"balsa/server/auth/tlsfiles"
 	"balsa/server/config"
-	"balsa/server/internal/membership"
-	"balsa/server/tlsfiles"
+	"balsa/server/control/membership"
+	"balsa/server/metadata"
 )
 
 // outsiders is a secure node that also takes the tokens of an identity provider and the

@@ -14,12 +14,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/platform"
 	"balsa/raft"
 	"balsa/server/config"
-	"balsa/server/internal/membership"
-	"balsa/server/internal/protection"
+	"balsa/server/control/membership"
+	"balsa/server/node/protection"
 	"balsa/server/partition"
+	"balsa/server/platform"
 )
 
 // founders are the three nodes of a distantCluster, which the test starts and stops one by one.

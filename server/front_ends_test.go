@@ -19,10 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"balsa/protocol"
+	"balsa/protocol/acl"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
-	"balsa/server/internal/membership"
+	"balsa/server/control/membership"
 )
 
 // testFrontEnds is a node with users and ACLs, and all its ports.

@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/rules/routing"
+	"balsa/protocol/acl"
+	"balsa/protocol/rules/routing"
 	"balsa/server/access"
-	"balsa/server/acl"
-	"balsa/server/cluster"
-	"balsa/server/internal/owner"
-	"balsa/server/internal/ownership"
-	"balsa/server/internal/sessions"
+	"balsa/server/access/ownership"
+	"balsa/server/console/sessions"
+	"balsa/server/metadata"
+	"balsa/server/metadata/owner"
 )
 
 // guard has the parts that decide about the rights of clients.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/acl"
-	"balsa/server/cluster"
+	"balsa/protocol/acl"
 	"balsa/server/config"
+	"balsa/server/metadata"
 )
 
 func TestAuthorizer(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/platform"
 	"balsa/raft"
 	"balsa/server/config"
-	"balsa/server/peer"
+	"balsa/server/node/peer"
+	"balsa/server/platform"
 )
 
 // A forwarded request for health reads the AMQP server, which is created after the listener of SQS.

@@ -3,10 +3,10 @@ package server
 import (
 	"testing"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/acl"
 )
 
 func TestActivityNeedsTheRightToDescribeEverythingInIt(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server/config"
-	"balsa/server/internal/membership"
+	"balsa/server/control/membership"
 	"balsa/server/partition"
 )
 

@@ -8,11 +8,11 @@ import (
 	"syscall"
 	"testing"
 
-	"balsa/internal/platform"
 	"balsa/log/journal"
 	"balsa/log/vfs"
 	"balsa/server/config"
 	"balsa/server/partition"
+	"balsa/server/platform"
 )
 
 // layeredFS refuses to rename the directories of its lower layer, as overlayfs does.

@@ -4,14 +4,14 @@ import (
 	"context"
 	"net/netip"
 
-	"balsa/internal/archive/replica"
-	"balsa/internal/rules/registering"
-	"balsa/internal/rules/routing"
 	"balsa/protocol"
+	"balsa/protocol/rules/registering"
+	"balsa/protocol/rules/routing"
 	"balsa/raft"
 	"balsa/server/access"
-	"balsa/server/handler"
-	"balsa/server/internal/history"
+	"balsa/server/kafka/handler"
+	"balsa/server/partition/replica"
+	"balsa/server/stats/history"
 )
 
 // Some parts need each other. The one that is created first gets a method of this file, which it does not

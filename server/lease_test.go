@@ -6,10 +6,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
-	"balsa/server/internal/push"
+	"balsa/protocol/rules/routing"
+	"balsa/server/queue/push"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"balsa/internal/extension"
 	"balsa/internal/memory"
-	"balsa/internal/rules/bounds"
-	"balsa/server/cluster"
-	"balsa/server/network"
+	"balsa/protocol/rules/bounds"
+	"balsa/server/kafka/network"
+	"balsa/server/metadata"
 )
 
 // LeveledHandler is a slog.Handler whose level can change while the broker runs. Kafka's clients

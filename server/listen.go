@@ -9,8 +9,8 @@ import (
 	"strings"
 	"syscall"
 
-	"balsa/internal/platform"
-	"balsa/server/tlsfiles"
+	"balsa/server/auth/tlsfiles"
+	"balsa/server/platform"
 )
 
 // listen opens the sockets of an address for clients. For localhost it opens two, 127.0.0.1 and

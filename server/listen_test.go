@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"balsa/internal/platform"
+	"balsa/server/platform"
 )
 
 // Some clients resolve localhost to ::1 and others to 127.0.0.1, and a machine may have only one of

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strconv"
 
-	"balsa/server/acl"
-	"balsa/server/cluster"
+	"balsa/protocol/acl"
+	"balsa/server/auth/tlsfiles"
 	"balsa/server/config"
-	"balsa/server/internal/advertise"
-	"balsa/server/network"
-	"balsa/server/tlsfiles"
+	"balsa/server/kafka/advertise"
+	"balsa/server/kafka/network"
+	"balsa/server/metadata"
 )
 
 // clientListener is a listener for clients with its open sockets.

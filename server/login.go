@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"time"
 
+	"balsa/protocol/acl"
 	"balsa/server/access"
-	"balsa/server/acl"
+	"balsa/server/auth/sasl"
 	"balsa/server/config"
-	"balsa/server/sasl"
 )
 
 // login checks the passwords of clients of HTTP and AMQP. They are those of the cluster's SCRAM

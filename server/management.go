@@ -3,8 +3,8 @@ package server
 import (
 	"fmt"
 
-	"balsa/server/admin"
-	"balsa/server/internal/amqpserver/management"
+	"balsa/server/amqp/management"
+	"balsa/server/monitor/admin"
 )
 
 // openManagement creates RabbitMQ's management API, and opens its sockets if it has an address.

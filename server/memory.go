@@ -5,8 +5,8 @@ import (
 
 	"balsa/internal/human"
 	"balsa/internal/memory"
-	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/metadata"
 )
 
 // fitToMemory lowers the sizes of c that have their defaults to their parts of limit, in bytes. It keeps

@@ -12,11 +12,11 @@ import (
 
 	"balsa/internal/memory"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/controller"
-	"balsa/server/internal/leadership"
-	"balsa/server/internal/membership"
-	"balsa/server/peer"
+	"balsa/server/control/controller"
+	"balsa/server/control/leadership"
+	"balsa/server/control/membership"
+	"balsa/server/metadata"
+	"balsa/server/node/peer"
 )
 
 // rebuildRemedy says how a node gets its metadata back.

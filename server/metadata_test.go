@@ -14,7 +14,7 @@ import (
 	"balsa/log/batch"
 	"balsa/raft"
 	"balsa/server/config"
-	"balsa/server/internal/membership"
+	"balsa/server/control/membership"
 )
 
 func TestSingleNodeWaitsForAGoodFile(t *testing.T) {

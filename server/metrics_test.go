@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/platform"
 	"balsa/internal/testenv"
 	"balsa/server/access"
 	"balsa/server/config"
-	"balsa/server/internal/nodes"
+	"balsa/server/node/nodes"
+	"balsa/server/platform"
 )
 
 func page(t *testing.T, s *Server, path string) (status int, body string) {

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/tagged"
 	"balsa/log/batch"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/tagged"
 	"balsa/server/access"
 	"balsa/server/config"
 	"balsa/test/harness/mirrorclient"

@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/amqp"
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/routing"
-	"balsa/internal/tagged"
+	"balsa/protocol/amqp"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
+	"balsa/protocol/tagged"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/amqp"
 	"balsa/log"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
 	"balsa/test/harness/amqpclient"
 )

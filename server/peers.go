@@ -11,11 +11,11 @@ import (
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/config"
-	"balsa/server/internal/leadership"
-	"balsa/server/internal/membership"
-	"balsa/server/internal/nodes"
+	"balsa/server/control/leadership"
+	"balsa/server/control/membership"
+	"balsa/server/node/nodes"
+	"balsa/server/node/peer"
 	"balsa/server/partition"
-	"balsa/server/peer"
 )
 
 // openHost opens the host of the Raft groups, and prepares this broker to find the others and to be

@@ -1,9 +1,9 @@
 package server
 
 import (
-	"balsa/server/cluster"
-	"balsa/server/delivery"
-	"balsa/server/internal/push"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/push"
 )
 
 // openPush creates the service that pushes records to consumers. Every node runs one, because any node

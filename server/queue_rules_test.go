@@ -18,11 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/queueing"
 	"balsa/protocol"
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
 	"balsa/server/sqs/wire"
 )

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -3,12 +3,12 @@ package server
 import (
 	"context"
 
-	"balsa/internal/platform"
-	"balsa/internal/rules/recoveryplan"
+	"balsa/protocol/rules/recoveryplan"
 	"balsa/server/config"
-	"balsa/server/internal/membership"
-	"balsa/server/internal/recovery"
-	"balsa/server/peer"
+	"balsa/server/control/membership"
+	"balsa/server/control/recovery"
+	"balsa/server/node/peer"
+	"balsa/server/platform"
 )
 
 // RecoverOn sends the request of `balsa cluster recover` to the peer port of a running node. c has the

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"balsa/internal/rules/registering"
+	"balsa/protocol/rules/registering"
 	"balsa/server/access"
-	"balsa/server/internal/registry"
+	"balsa/server/registry"
 )
 
 // openRegistry creates the schema registry, and opens its sockets if it has an address.

@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/schemas"
-	"balsa/internal/platform"
-	"balsa/internal/rules/registering"
 	"balsa/log/batch"
+	"balsa/protocol/client/schemas"
+	"balsa/protocol/rules/registering"
 	"balsa/server/config"
+	"balsa/server/platform"
 )
 
 func configWithRegistry(t *testing.T) config.Config {

@@ -12,10 +12,10 @@ import (
 
 	"balsa/protocol/queue"
 	"balsa/raft"
-	"balsa/server/cluster"
 	"balsa/server/config"
-	"balsa/server/internal/initial"
-	"balsa/server/internal/membership"
+	"balsa/server/control/initial"
+	"balsa/server/control/membership"
+	"balsa/server/metadata"
 )
 
 // Rehearsal checks topics and queues before a server starts, by the rules of its controller.

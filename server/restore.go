@@ -8,15 +8,15 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/lease"
-	"balsa/internal/platform"
 	"balsa/log"
 	"balsa/raft"
+	"balsa/server/archive/archiver"
+	"balsa/server/archive/backup"
+	"balsa/server/archive/lease"
 	"balsa/server/config"
-	"balsa/server/internal/archiver"
-	"balsa/server/internal/membership"
-	"balsa/server/internal/protection"
+	"balsa/server/control/membership"
+	"balsa/server/node/protection"
+	"balsa/server/platform"
 )
 
 // Errors of RestoreOn.

@@ -8,14 +8,14 @@ import (
 	"path/filepath"
 	"slices"
 
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/lease"
-	"balsa/internal/archive/store"
-	"balsa/internal/platform"
 	"balsa/raft"
+	"balsa/server/archive/archiver"
+	"balsa/server/archive/backup"
+	"balsa/server/archive/lease"
 	"balsa/server/config"
-	"balsa/server/internal/archiver"
-	"balsa/server/internal/membership"
+	"balsa/server/control/membership"
+	"balsa/server/platform"
+	"balsa/server/platform/store"
 )
 
 // RestoreNeededOn decides about `balsa restore --if-needed`, which runs before each start of a

@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
 	"balsa/server/console"
 	"balsa/server/sqs"

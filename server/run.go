@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/client/rabbitmq"
+	"balsa/protocol/client/rabbitmq"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/internal/nodes"
+	"balsa/server/metadata"
+	"balsa/server/node/nodes"
 )
 
 // leaderWait is how long a starting broker waits for its partitions to have leaders before it

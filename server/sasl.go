@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"balsa/server/auth/sasl"
 	"balsa/server/config"
-	"balsa/server/handler"
-	"balsa/server/sasl"
+	"balsa/server/kafka/handler"
 )
 
 // keysRefresh is how often the keys of the tokens' issuer are read again, as in Kafka

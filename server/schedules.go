@@ -3,9 +3,9 @@ package server
 import (
 	"time"
 
-	"balsa/internal/rules/schedule"
-	"balsa/server/cluster"
-	"balsa/server/internal/scheduler"
+	"balsa/protocol/rules/schedule"
+	"balsa/server/metadata"
+	"balsa/server/scheduler"
 )
 
 func (s *Server) newScheduler() *scheduler.Scheduler {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/platform"
-	"balsa/internal/tagged"
 	"balsa/protocol/queue"
+	"balsa/protocol/tagged"
 	"balsa/server/config"
+	"balsa/server/platform"
 )
 
 // unvisited is a listener for a synctest bubble, to which nobody connects.

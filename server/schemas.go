@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 	"balsa/server/config"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"balsa/internal/client/schemas/schemastest"
+	"balsa/protocol/client/schemas/schemastest"
 	"balsa/protocol/queue"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"balsa/server/access"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 	"balsa/server/config"
-	"balsa/server/internal/membership"
+	"balsa/server/control/membership"
 )
 
 // Admin is the user that a cluster with config.Security.Secure begins with.

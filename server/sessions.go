@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"balsa/log/vfs"
-	"balsa/server/clusterca"
-	"balsa/server/internal/sessions"
+	"balsa/server/auth/clusterca"
+	"balsa/server/console/sessions"
 )
 
 // openSessions returns the sessions of the console, which all nodes share.

@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"balsa/internal/human"
-	"balsa/internal/platform"
 	"balsa/raft"
-	"balsa/server/cluster"
 	"balsa/server/config"
-	"balsa/server/internal/protection"
+	"balsa/server/metadata"
+	"balsa/server/node/protection"
+	"balsa/server/platform"
 )
 
 // ErrSettingsChanged means that the cluster has turned a protection such as secure on or off. Run a new Server

@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/platform"
 	"balsa/log/batch"
 	"balsa/protocol"
 	"balsa/protocol/queue"
 	"balsa/server/config"
+	"balsa/server/platform"
 )
 
 // whileServing runs a server, calls with while it serves, and returns the error of Run.

@@ -5,11 +5,11 @@ import (
 	"net/netip"
 	"time"
 
-	"balsa/internal/rules/bounds"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/bounds"
 	"balsa/server/access"
-	"balsa/server/internal/sqsbridge"
 	"balsa/server/sqs"
+	"balsa/server/sqs/bridge"
 )
 
 // openSQS opens the sockets for clients of SQS.

@@ -3,8 +3,8 @@ package server
 import (
 	"testing"
 
+	"balsa/protocol/acl"
 	"balsa/server/access"
-	"balsa/server/acl"
 )
 
 // Clients on different hosts share requests, unless their rights can differ.

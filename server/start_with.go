@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/acl"
-	"balsa/server/internal/initial"
+	"balsa/server/control/initial"
 )
 
 // Initial are the topics, queues and schedules that a cluster has from its start on.

@@ -5,11 +5,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/acl"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
-	"balsa/server/acl"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
 )
 
 type aclCmd struct {

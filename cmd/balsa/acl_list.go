@@ -11,9 +11,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/server/acl"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
 )
 
 // printBindings prints ACLs. ACLs that differ only in their operation share a row.

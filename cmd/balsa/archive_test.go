@@ -18,10 +18,10 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
-	"balsa/internal/archive/health"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/protocol"
+	"balsa/protocol/client/operator"
+	"balsa/server/archive/health"
 	"balsa/server/config"
 )
 

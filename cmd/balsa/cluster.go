@@ -11,9 +11,9 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recovercmd"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
 )
 
 type clusterCmd struct {

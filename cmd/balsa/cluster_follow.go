@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
 )
 
 const (

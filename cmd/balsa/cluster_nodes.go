@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
 )
 
 type clusterAddCmd struct {

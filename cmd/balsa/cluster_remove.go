@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
 )
 
 type clusterRemoveCmd struct {

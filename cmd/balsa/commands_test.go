@@ -15,7 +15,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/recordcmd"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 func TestTopicCommands(t *testing.T) {

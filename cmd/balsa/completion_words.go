@@ -17,9 +17,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 )
 
 // completeCmd prints the words that can stand at the end of a command line, each with its help

@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/amqp"
-	"balsa/internal/platform"
-	"balsa/server/acl"
+	"balsa/protocol/acl"
+	"balsa/protocol/amqp"
+	"balsa/server/platform"
 	"balsa/test/harness/amqpclient"
 	"balsa/test/harness/sqsclient"
 )

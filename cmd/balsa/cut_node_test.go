@@ -18,15 +18,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/platform"
 	"balsa/log/vfs"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
-	"balsa/server/gateway"
+	"balsa/server/kafka/gateway"
+	"balsa/server/platform"
 )
 
 // These addresses exist only in the memory of a cutNode.

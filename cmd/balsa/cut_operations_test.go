@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/amqp"
-	"balsa/internal/client/operator"
+	"balsa/protocol/acl"
+	"balsa/protocol/amqp"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
-	"balsa/server/acl"
 	"balsa/test/harness/amqpclient"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
-	"balsa/server/acl"
 )
 
 // cutOperation is a row of TestCut.

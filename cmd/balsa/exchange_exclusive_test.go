@@ -8,7 +8,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/server/config"
 )
 

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/rules/routing"
 )
 
 func TestExchanges(t *testing.T) {
@@ -64,7 +64,7 @@ func TestExchangeNamesStayText(t *testing.T) {
 	k.try("", "exchange", "create", strings.Repeat("n", 256)).exits(cli.ExitUsage, "AMQP allows 255")
 }
 
-const rabbitExport = "../../internal/client/rabbitmq/testdata/rabbitmq-4.json"
+const rabbitExport = "../../protocol/client/rabbitmq/testdata/rabbitmq-4.json"
 
 func TestImportRabbitMQ(t *testing.T) {
 	t.Parallel()

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/queueing"
 )
 
 // agreeOnTopics asks for the marks, sizes and configs of topics. It adds partitions and groups.

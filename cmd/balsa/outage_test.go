@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/tagged"
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // silence makes the cluster leave all further requests of some kinds unanswered. The channel is closed

@@ -11,7 +11,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 )
 
 func TestProfileHoldsWhatCommandsNeed(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/mirroring"
+	"balsa/protocol/rules/mirroring"
 	"balsa/server/config"
 	"balsa/test/harness/mirrorclient"
 )

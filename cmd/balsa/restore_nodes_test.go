@@ -15,12 +15,12 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/lease"
-	"balsa/internal/archive/store"
-	"balsa/internal/platform"
 	"balsa/server"
+	"balsa/server/archive/backup"
+	"balsa/server/archive/lease"
 	"balsa/server/config"
+	"balsa/server/platform"
+	"balsa/server/platform/store"
 	"balsa/test/harness"
 )
 

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/store"
-	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/server"
+	"balsa/server/archive/backup"
 	"balsa/server/config"
+	"balsa/server/platform"
+	"balsa/server/platform/store"
 )
 
 func TestVerifyNamesTheSpaceThatARestoreChecks(t *testing.T) {

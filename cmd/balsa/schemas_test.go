@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/broker"
-	"balsa/internal/client/schemas/schemastest"
+	"balsa/protocol/client/schemas/schemastest"
 	"balsa/server/config"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/broker"
-	"balsa/internal/client/schemas/schemastest"
+	"balsa/protocol/client/schemas/schemastest"
 )
 
 const paidSchema = `{"type":"record","name":"Paid","fields":[{"name":"id","type":"int"}]}`

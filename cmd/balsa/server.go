@@ -21,12 +21,12 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/daemon"
-	"balsa/internal/archive/store"
-	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server"
 	"balsa/server/config"
+	"balsa/server/platform"
+	"balsa/server/platform/store"
 )
 
 // serverCmd runs a broker. The flags of the group "Settings" are settings of [config.Config] under

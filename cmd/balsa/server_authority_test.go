@@ -13,7 +13,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/log/vfs"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 )
 
 // A node never changes its CA, so a corrected variable would not help a node that has stored such a one.

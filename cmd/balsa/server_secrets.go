@@ -12,7 +12,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/server"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 	"balsa/server/config"
 )
 

@@ -10,7 +10,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/log/vfs"
 	"balsa/server"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 )
 
 func newAuthority(t *testing.T) string {

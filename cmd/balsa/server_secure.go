@@ -18,9 +18,9 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/safetext"
 	"balsa/server"
-	"balsa/server/cluster"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 	"balsa/server/config"
+	"balsa/server/metadata"
 )
 
 // newCluster tells the person who began a secure cluster how to use it. Later starts print nothing.

@@ -16,9 +16,9 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/raft"
 	"balsa/server"
-	"balsa/server/cluster"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 	"balsa/server/config"
+	"balsa/server/metadata"
 )
 
 // beginCluster makes what the first start of a secure node leaves in its data directory.

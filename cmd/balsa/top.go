@@ -13,10 +13,10 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
 )
 
 type topCmd struct {

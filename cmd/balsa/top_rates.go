@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/protocol/client/operator"
 )
 
 // positions are the offsets of a cluster at one moment.

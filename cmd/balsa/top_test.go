@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 func TestTopMeasures(t *testing.T) {

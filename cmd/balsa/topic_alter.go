@@ -9,9 +9,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
-	"balsa/internal/keylimit"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
 )
 
 type topicAlterCmd struct {

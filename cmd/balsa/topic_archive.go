@@ -8,7 +8,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 )
 
 // tiering is the flag of `topic create` and `topic alter` that makes a topic tiered.

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/log/batch"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/tagged"
 )
 
 // standbyWith returns a node with the mirror t of an address, and a client. The mirror has two records.

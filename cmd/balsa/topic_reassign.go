@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 type topicReassignCmd struct {

@@ -11,8 +11,8 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 )
 
 type userCmd struct {

@@ -19,11 +19,11 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
 	"balsa/protocol"
-	"balsa/server/acl"
-	"balsa/server/cluster"
+	"balsa/protocol/acl"
+	"balsa/protocol/kafkaerr"
+	"balsa/server/metadata"
 )
 
 type userCreateKeyCmd struct {

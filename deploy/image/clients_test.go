@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/test/harness/amqpclient"
 	"balsa/test/harness/sqsclient"
 )

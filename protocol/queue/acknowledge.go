@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/stack"
-	"balsa/internal/tagged"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/tagged"
 )
 
 // Kind is the type of an acknowledgement. The values from 0 on are Kafka's.

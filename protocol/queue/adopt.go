@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
 )
 
 // ErrNoOwners means that the brokers keep no owners: they do not enforce ACLs, or run an earlier

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/tagged"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/tagged"
 )
 
 // ErrConflict means that a config does not have the value that Settings.IfTopic asks for.

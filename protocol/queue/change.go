@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 )
 
 // Change has new values for settings of a queue.

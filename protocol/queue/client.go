@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/extension"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/log/batch"
+	"balsa/protocol/kafkaerr"
 )
 
 // Client sends requests to a cluster. *kgo.Client implements it. So does *gateway.Client, which

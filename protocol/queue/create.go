@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/queueing"
 )
 
 // Created is a queue that Create made, or found.

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/tagged"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 )
 
 // Deleted is the result of Delete.

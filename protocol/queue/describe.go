@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/tagged"
 	"balsa/internal/timers"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/tagged"
 )
 
 // State is the progress of a group in one partition. -1 means unknown.

@@ -23,7 +23,7 @@
 // so a process that starts or ends causes no rebalance.
 package queue
 
-import "balsa/server/share"
+import "balsa/server/queue/share"
 
 // DetachedPrefix begins the ids of members whose locks outlive their connection.
 const DetachedPrefix = share.DetachedPrefix

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
+	"balsa/protocol/rules/keylimit"
 )
 
 // ConfigFilter begins the names of the group configs that say which messages of a topic a group

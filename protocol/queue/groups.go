@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/tagged"
 	"balsa/internal/timers"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/tagged"
 )
 
 // shareGroups are the share groups of a cluster, with their progress in each topic.

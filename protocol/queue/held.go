@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
 	"balsa/protocol"
+	"balsa/protocol/rules/keylimit"
 )
 
 // Held says why messages wait for a group although they are due.

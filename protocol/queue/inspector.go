@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/queueing"
 	"balsa/protocol"
+	"balsa/protocol/rules/queueing"
 )
 
 // Search chooses among the messages that are not done for a group. The zero value chooses all.

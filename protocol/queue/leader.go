@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
+	"balsa/protocol/kafkaerr"
 )
 
 // askLeader sends tagged fields to the leader of a partition, and returns those of its answer. They

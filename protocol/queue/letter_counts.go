@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 )
 
 // letterCounts counts the dead letters of queues, for one call of Stats.

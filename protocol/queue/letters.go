@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/routing"
-	"balsa/server/share"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/routing"
+	"balsa/server/queue/share"
 )
 
 // letterHeaders begins the names of the headers of a dead letter.

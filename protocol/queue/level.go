@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/timers"
+	"balsa/protocol/kafkaerr"
 )
 
 // The feature of a cluster whose brokers know long delays and Cancel: cluster.JobsLevel.

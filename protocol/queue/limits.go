@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
+	"balsa/protocol/rules/keylimit"
 )
 
 // NoLimit is the value of Limit.PerKey and Limit.Rate that does not limit.

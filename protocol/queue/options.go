@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"balsa/internal/human"
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/queueing"
 )
 
 // option is a config of a queue under the name that people know from `balsa queue create`.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
 	"balsa/internal/timers"
 	"balsa/protocol"
+	"balsa/protocol/rules/keylimit"
 )
 
 // PausedError means that messages cannot be moved, because their queue is paused.

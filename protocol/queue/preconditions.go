@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 )
 
 // An operation of several requests makes these checks before its first change. Otherwise a later

@@ -3,8 +3,8 @@ package queue
 import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/priority"
-	"balsa/internal/rules/acquired"
+	"balsa/protocol/rules/acquired"
+	"balsa/protocol/rules/priority"
 )
 
 // Priority says how urgent a message is. Each partition of a queue delivers more urgent messages

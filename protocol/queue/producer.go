@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
 	"balsa/log/batch"
+	"balsa/protocol/kafkaerr"
 )
 
 // producer numbers the batches of Send. So a broker recognises a batch that comes again because its

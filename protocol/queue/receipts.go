@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
 )
 
 // ReceiveOptions are those of Receive. All fields may be zero.

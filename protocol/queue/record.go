@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 )
 
 // Headers of a message that is to be delivered later.

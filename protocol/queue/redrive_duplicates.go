@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 )
 
 // deduplicates returns the deduplication of a queue. It asks once for each queue.

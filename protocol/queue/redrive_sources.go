@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/rules/queueing"
-	"balsa/server/share"
+	"balsa/protocol/rules/queueing"
+	"balsa/server/queue/share"
 )
 
 // findSources returns the topics whose dead letters a redrive moves. It sets r.foreign.

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/schedule"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/schedule"
 )
 
 var (

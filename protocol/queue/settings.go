@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/schedule"
+	"balsa/protocol/rules/schedule"
 )
 
 // Settings are the configs of a queue's topic, and the configs of the group with the queue's name.

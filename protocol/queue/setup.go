@@ -12,12 +12,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/schedule"
-	"balsa/internal/tagged"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/schedule"
+	"balsa/protocol/tagged"
 )
 
 // Setup describes a queue in the words of `balsa queue create`.

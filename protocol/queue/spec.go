@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 )
 
 // Spec describes a queue to create. The brokers' defaults apply to fields that are zero. A queue
@@ -16,7 +16,7 @@ type Spec struct {
 	// Groups get every message; several make a fan-out queue. Default: one with the queue's name.
 	Groups []string
 	// Filter says which messages the groups get, as a filter policy in JSON: see package
-	// balsa/server/filter. Empty: all, or as it was set before.
+	// balsa/protocol/rules/filter. Empty: all, or as it was set before.
 	Filter        string
 	Visibility    time.Duration // how long a received message is hidden from others
 	MaxDeliveries int           // how often a message is delivered before it is given up

@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
 )
 
 // Stats are the numbers of a queue for one of its groups. Those of the group with the queue's name

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/tagged"
 	"balsa/internal/timers"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 )
 
 // deadLetterDeliveries is the delivery limit of a dead-letter topic's group. It is the highest

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/tagged"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 )
 
 // Configs of the topic and the groups of a queue. Kafka does not have AckPolicy, ConfigOrdering,

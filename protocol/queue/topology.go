@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/queueing"
-	"balsa/internal/tagged"
 	"balsa/protocol"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 )
 
 // topology says how share groups connect the topics.

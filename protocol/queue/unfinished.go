@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
 )
 
 // The offsets of a queue say little about its messages. Behind one that waits, millions may be done

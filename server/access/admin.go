@@ -6,11 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/tagged"
 	"balsa/protocol"
-	"balsa/server/cluster"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/tagged"
+	"balsa/server/metadata"
 )
 
 // CreateTopics needs Create on the cluster or on each topic. Without DescribeConfigs on a topic,

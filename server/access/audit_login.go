@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/acl"
+	"balsa/protocol/acl"
 )
 
 // LoginFailed notes that a client could not authenticate as a user. A client that repeats it gets one

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/routing"
-	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/protocol"
+	"balsa/protocol/rules/routing"
+	"balsa/protocol/tagged"
 )
 
 var routingVerbs = map[routing.Verb]string{

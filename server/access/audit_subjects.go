@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/routing"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/protocol/rules/routing"
 )
 
 // subjectsOf returns what an administrative request changes, without values of configs and without

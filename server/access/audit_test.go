@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
-	"balsa/internal/tagged"
 	"balsa/internal/wire"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
+	"balsa/protocol/tagged"
 )
 
 // transcript returns an Audit, and a function that returns the lines written since its last call.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/mirroring"
+	"balsa/protocol/rules/mirroring"
 )
 
 // needConfigs returns the error for a caller that may not run an operation on the configs of a

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/acl"
-	"balsa/server/cluster"
+	"balsa/protocol/acl"
+	"balsa/server/metadata"
 )
 
 // Cache remembers decisions, because clients send the same requests again and again. It forgets

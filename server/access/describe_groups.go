@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/cluster"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/server/metadata"
 )
 
 // describeGroups takes out of a request the groups that the caller may not describe.

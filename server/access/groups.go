@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
-	"balsa/internal/tagged"
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // needGroup says whether the caller may run an operation on a group that the request names.

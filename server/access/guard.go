@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
 )
 
 // Guard checks a request before its handler runs. It removes the elements of req that the caller

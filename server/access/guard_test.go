@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/acl"
+	"balsa/protocol/acl"
 )
 
 func TestRights(t *testing.T) {

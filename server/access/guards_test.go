@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/tagged"
 	"balsa/protocol"
-	"balsa/server/acl"
-	"balsa/server/cluster"
+	"balsa/protocol/acl"
+	"balsa/protocol/tagged"
+	"balsa/server/metadata"
 )
 
 var kinds = map[string]kmsg.ACLResourceType{

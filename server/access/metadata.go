@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
-	"balsa/server/acl"
+	"balsa/protocol/acl"
 )
 
 // operationsOmitted is Kafka's value for authorized operations that were not requested.

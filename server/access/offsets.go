@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
 )
 
 // OffsetCommit needs Read on the group and on each topic.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/registering"
 	"balsa/internal/wire"
-	"balsa/server/acl"
-	"balsa/server/cluster"
+	"balsa/protocol/acl"
+	"balsa/protocol/rules/registering"
+	"balsa/server/metadata"
 )
 
 // Caller identifies the sender of a request.

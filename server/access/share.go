@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
 )
 
 // ShareFetch needs Read on the group. The handler asks for Read on the topics of the session.

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/tagged"
 	"balsa/protocol"
-	"balsa/server/cluster"
+	"balsa/protocol/tagged"
+	"balsa/server/metadata"
 )
 
 // needTopic says whether the caller may run an operation on a topic that the request names.

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/cluster"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/server/metadata"
 )
 
 // needTransaction says whether the caller may run an operation on a transactional id that the

@@ -3,7 +3,7 @@ package config
 import (
 	"time"
 
-	"balsa/internal/archive/store"
+	"balsa/server/platform/store"
 )
 
 // Archive configures the store outside the cluster that gets old segments and the backup. All nodes

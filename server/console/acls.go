@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
-	"balsa/server/acl"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
 )
 
 // aclsPage is the list of ACLs.

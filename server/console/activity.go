@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 )
 
 // history is the last hour of a topic or a group, for the templates of activity.html.

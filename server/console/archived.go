@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // archiveTimeout is how long one fetch of a page waits for the archive.

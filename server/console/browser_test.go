@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
 	"balsa/server/console"
 )

@@ -10,7 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 // Ways to show bytes.

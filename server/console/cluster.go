@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // clusterPage is the page of the cluster.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // config is a config of a topic.

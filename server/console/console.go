@@ -1,6 +1,6 @@
 // Package console is the web console of a cluster: an http.Handler with pages about topics, groups,
 // queues, messages and users. Everything that it needs is in the binary. The pages parse forms and
-// show results; the packages internal/client/operator and protocol/queue do the work.
+// show results; the packages protocol/client/operator and protocol/queue do the work.
 //
 // The console has no rights of its own. It sends Kafka requests on behalf of the person who looks,
 // so the cluster's ACLs and quotas hold. Pages are complete without JavaScript; with it, searches
@@ -18,15 +18,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/client/schemas"
 	"balsa/internal/httpserver"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/client/schemas"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 	"balsa/server/access"
-	"balsa/server/acl"
-	"balsa/server/internal/sessions"
+	"balsa/server/console/sessions"
 )
 
 // Cluster is the cluster as one caller may use it.

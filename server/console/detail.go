@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 )
 

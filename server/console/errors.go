@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/amqp"
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
+	"balsa/protocol/amqp"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
 )
 

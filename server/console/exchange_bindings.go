@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 
-	"balsa/internal/amqp"
-	"balsa/internal/client/operator"
-	"balsa/internal/client/rabbitmq"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
+	"balsa/protocol/amqp"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/client/rabbitmq"
+	"balsa/protocol/rules/routing"
 )
 
 // The kinds of destinations in the form of a binding.

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/amqp"
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
+	"balsa/protocol/amqp"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/routing"
 )
 
 // publishPage is the form for a test message to an exchange, with the fate of the one before.

@@ -6,9 +6,9 @@ import (
 	"net/url"
 	"slices"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/routing"
 )
 
 // exchangesPage is the list of exchanges.

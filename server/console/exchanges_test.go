@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
-	"balsa/server/acl"
+	"balsa/protocol/acl"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
 	"balsa/server/config"
 	"balsa/server/console"
 )

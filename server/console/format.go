@@ -15,8 +15,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 )
 

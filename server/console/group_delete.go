@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // deleteGroup deletes the group in the query.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/mirroring"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/mirroring"
 )
 
 // group is a group with its progress, for a page.

@@ -11,9 +11,9 @@ import (
 
 	"balsa/internal/httpserver"
 	"balsa/internal/timers"
+	"balsa/protocol/acl"
 	"balsa/server/access"
-	"balsa/server/acl"
-	"balsa/server/internal/sessions"
+	"balsa/server/console/sessions"
 )
 
 const (

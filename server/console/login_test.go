@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/console"
 )
 

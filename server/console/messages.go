@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/queueing"
 )
 
 const (

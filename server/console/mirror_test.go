@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/mirroring"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/mirroring"
 )
 
 func TestMirror(t *testing.T) {

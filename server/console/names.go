@@ -7,10 +7,10 @@ import (
 	"regexp"
 	"time"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/distinct"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/routing"
 )
 
 // The topic and the group of an AMQP queue may have a derived name, such as Order_Paid---d866a7cb6a844cf6.

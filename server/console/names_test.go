@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 )
 
 // startWithDeadLetterQueue declares a queue and its dead-letter queue as a client of AMQP does. Both

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // nodePage shows the partitions of a node, first those that it leads. Internal topics come last.

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/bounds"
+	"balsa/protocol/rules/queueing"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/queueing"
 )
 
 // topicHead is the head of the pages of a topic.

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
 	"balsa/internal/safetext"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 )
 
 const (

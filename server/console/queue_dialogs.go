@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 )
 

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/keylimit"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
 )
 
 // Reasons says why messages wait although they are due.

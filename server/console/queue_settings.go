@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 )
 

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 )
 
 // queuesPage is the list of queues.

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/client/schemas"
 	"balsa/internal/memory"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/client/schemas"
 	"balsa/protocol/queue"
 )
 

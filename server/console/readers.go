@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // readersPage shows the groups that read a topic, those with the largest lag first.

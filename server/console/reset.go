@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/protocol/client/operator"
 )
 
 // parseTarget parses a target as people write it: newest, oldest, a time, an offset such as 1200,

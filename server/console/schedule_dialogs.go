@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/priority"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/priority"
 )
 
 func (v *visit) createSchedule() error {

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/schedule"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/schedule"
 )
 
 // schedulesPage is the list of schedules.

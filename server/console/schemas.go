@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 // registryWait is how long a page waits for the schema registry. A form that was sent waits longer.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"balsa/internal/client/schemas"
-	"balsa/internal/client/schemas/schemastest"
+	"balsa/protocol/client/schemas"
+	"balsa/protocol/client/schemas/schemastest"
 	"balsa/server/config"
 	"balsa/server/console"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"balsa/internal/rules/bounds"
 	"balsa/internal/throttle"
+	"balsa/protocol/rules/bounds"
 )
 
 // slots limits some requests that run at once. One user cannot take all slots.

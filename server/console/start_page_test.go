@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 	"balsa/server/access"
 	"balsa/server/console"
 )

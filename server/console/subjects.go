@@ -10,9 +10,9 @@ import (
 
 	"github.com/aymanbagabas/go-udiff"
 
-	"balsa/internal/client/schemas"
-	"balsa/internal/rules/registering"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/schemas"
+	"balsa/protocol/rules/registering"
 )
 
 // subjectsPage is the list of the built-in registry's subjects.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/keylimit"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
 )
 
 func topicURL(name, page string) string { return "/topics/" + url.PathEscape(name) + page }

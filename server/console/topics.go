@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"slices"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 )
 
 // topicsPage is the list of topics.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/httpserver"
-	"balsa/internal/rules/owned"
 	"balsa/internal/safetext"
-	"balsa/server/acl"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/owned"
 )
 
 // usersPage is the list of users.

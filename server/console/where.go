@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/cluster"
-	"balsa/server/txn"
+	"balsa/server/coordinator/txn"
+	"balsa/server/metadata"
 )
 
 // AddPartitions is a request to a transaction's coordinator: add partitions to the transaction, or

@@ -5,8 +5,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
-	"balsa/internal/response"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/protocol/response"
 )
 
 // maxAnswer bounds the answer to a request about several groups or transactional ids, in bytes. The

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
 )
 
 // call is a request and the channel for its answer.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/server/cluster"
-	"balsa/server/group"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
 )
 
 // CommittedFloor is the lowest offset of a partition that some group still needs.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 func TestCommitted(t *testing.T) {

@@ -11,12 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/bounds"
 	"balsa/internal/timers"
+	"balsa/protocol/rules/bounds"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/group"
-	"balsa/server/txn"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/txn"
+	"balsa/server/metadata"
 )
 
 // Config holds the settings of a Host and its access to the rest of the broker.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/group"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
 )
 
 // depose elects node 2. Node 1 learns nothing about that.

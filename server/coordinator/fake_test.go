@@ -13,9 +13,9 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/group"
-	"balsa/server/txn"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/txn"
+	"balsa/server/metadata"
 )
 
 // fakeRaft is a replicated log with any number of state machines. It takes time to commit a

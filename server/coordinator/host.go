@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/bounds"
+	"balsa/protocol/rules/bounds"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/group"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
 )
 
 // Host answers the requests about groups and transactional ids whose shards this node coordinates.

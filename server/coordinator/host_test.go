@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/bounds"
+	"balsa/protocol/rules/bounds"
 	"balsa/raft"
-	"balsa/server/group"
+	"balsa/server/coordinator/group"
 )
 
 // in runs f with a cluster, in synctest's time.

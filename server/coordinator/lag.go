@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"balsa/internal/rules/queueing"
 	"balsa/log"
-	"balsa/server/cluster"
-	"balsa/server/group"
+	"balsa/protocol/rules/queueing"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
 )
 
 // Lag is how far a group is behind in one topic.

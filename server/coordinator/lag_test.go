@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // Each group commits one partition of a large topic. A scrape holds the locks of the shards, so it

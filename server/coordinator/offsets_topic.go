@@ -9,8 +9,8 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/server/group"
-	"balsa/server/offsets"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/offsets"
 )
 
 // topicIdle is how long a view is kept after its last read.

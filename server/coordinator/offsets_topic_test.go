@@ -15,8 +15,8 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/group"
-	"balsa/server/offsets"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/offsets"
 )
 
 // topicReader is a monitor that follows the only partition of __consumer_offsets.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/bounds"
-	"balsa/server/group"
+	"balsa/protocol/rules/bounds"
+	"balsa/server/coordinator/group"
 )
 
 // A client chooses how long its regular expression takes to compile and match. So none is compiled

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/group"
+	"balsa/server/coordinator/group"
 )
 
 func regexHeartbeat(expression string) *kmsg.ConsumerGroupHeartbeatRequest {

@@ -3,10 +3,10 @@ package coordinator
 import (
 	"time"
 
-	"balsa/internal/archive/verdict"
-	"balsa/server/cluster"
-	"balsa/server/group"
-	"balsa/server/txn"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/txn"
+	"balsa/server/coordinator/verdict"
+	"balsa/server/metadata"
 )
 
 // This file fits the shards to the partitions after a recovery from a lost majority. Each method works on

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 
-	"balsa/internal/archive/verdict"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/txn"
+	"balsa/server/coordinator/txn"
+	"balsa/server/coordinator/verdict"
 )
 
 // Rebuild is the state of a shard while it is restored from a backup. It is a backup.Sink.

@@ -10,7 +10,7 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/offsets"
+	"balsa/server/coordinator/offsets"
 )
 
 const (

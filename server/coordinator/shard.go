@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/invariant"
-	"balsa/internal/rules/bounds"
 	"balsa/internal/throttle"
 	"balsa/log/batch"
 	"balsa/protocol"
+	"balsa/protocol/rules/bounds"
 	"balsa/raft"
-	"balsa/server/group"
-	"balsa/server/txn"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/txn"
 )
 
 // shard is this node's replica of a coordinator shard, and the raft.StateMachine of the shard's

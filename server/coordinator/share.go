@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/group"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/server/coordinator/group"
 )
 
 // handleShare answers the requests about share groups.

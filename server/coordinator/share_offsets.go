@@ -10,10 +10,10 @@ import (
 
 	"balsa/internal/distinct"
 	"balsa/internal/invariant"
-	"balsa/internal/keylimit"
 	"balsa/protocol"
-	"balsa/server/cluster"
-	"balsa/server/group"
+	"balsa/protocol/rules/keylimit"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
 )
 
 // maxDescribedGroups bounds the groups of one request whose offsets are looked up at the same time.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"balsa/internal/extension"
-	"balsa/server/cluster"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/queue/share"
 )
 
 // ShareStates reaches the share partitions of groups. They are kept by the leaders of the topics'

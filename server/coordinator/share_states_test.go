@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"balsa/server/cluster"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/queue/share"
 )
 
 var _ shareReporter = (*fakeShares)(nil)

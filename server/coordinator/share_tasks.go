@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/invariant"
-	"balsa/server/cluster"
-	"balsa/server/group"
-	"balsa/server/share"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
+	"balsa/server/queue/share"
 )
 
 // maxShareTasks bounds the tasks of a shard that run at the same time. A task concerns one group.

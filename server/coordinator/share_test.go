@@ -14,9 +14,9 @@ import (
 
 	"balsa/protocol"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/group"
-	"balsa/server/share"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
+	"balsa/server/queue/share"
 )
 
 // fakeShares plays the leaders of all partitions.

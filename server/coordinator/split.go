@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
-	"balsa/server/group"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/server/coordinator/group"
 )
 
 // The groups in one request may belong to different shards. So the request is split by group, and

@@ -8,8 +8,8 @@ import (
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/server/group"
-	"balsa/server/txn"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/txn"
 )
 
 // state is the durable state of a shard: its groups and its transactions. Both are built from the

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/mirroring"
-	"balsa/server/cluster"
-	"balsa/server/group"
-	"balsa/server/internal/parts"
+	"balsa/protocol/parts"
+	"balsa/protocol/rules/mirroring"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
 )
 
 const (

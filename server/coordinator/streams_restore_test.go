@@ -3,10 +3,10 @@ package coordinator
 import (
 	"testing"
 
-	"balsa/internal/rules/mirroring"
-	"balsa/server/cluster"
-	"balsa/server/group"
-	"balsa/server/streams"
+	"balsa/protocol/rules/mirroring"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/streams"
+	"balsa/server/metadata"
 )
 
 // The broker creates internal topics itself, past the guard that a restore has to pass.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/group"
+	"balsa/server/coordinator/group"
 )
 
 // CommitTransactional implements handler.Coordinator.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/group"
+	"balsa/server/coordinator/group"
 )
 
 func txnCommitRequest(version int16, id string, producerID, offset int64) *kmsg.TxnOffsetCommitRequest {

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/server/cluster"
-	"balsa/server/group"
-	"balsa/server/internal/parts"
-	"balsa/server/txn"
+	"balsa/protocol/parts"
+	"balsa/server/coordinator/group"
+	"balsa/server/coordinator/txn"
+	"balsa/server/metadata"
 )
 
 // handleTransactions answers the requests of transactional producers, and those about transactions.

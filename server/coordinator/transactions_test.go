@@ -15,8 +15,8 @@ import (
 
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/group"
+	"balsa/server/coordinator/group"
+	"balsa/server/metadata"
 )
 
 func (c *testCluster) initProducer(node raft.NodeID, id string) *kmsg.InitProducerIDResponse {

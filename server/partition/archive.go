@@ -9,14 +9,14 @@ import (
 	"strconv"
 	"time"
 
-	"balsa/internal/archive/cache"
-	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/replica"
 	"balsa/internal/invariant"
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/archive/cache"
+	"balsa/server/metadata"
+	"balsa/server/partition/catalog"
+	"balsa/server/partition/replica"
 )
 
 // A tiered partition has its oldest records only in the archive. The local log is always asked

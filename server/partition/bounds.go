@@ -3,8 +3,8 @@ package partition
 import (
 	"cmp"
 
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/schedule"
+	"balsa/protocol/rules/bounds"
+	"balsa/protocol/rules/schedule"
 )
 
 // ledgers count the memory of all partitions of a node.

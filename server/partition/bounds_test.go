@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/bounds"
 	"balsa/log/batch"
+	"balsa/protocol/rules/bounds"
 )
 
 func TestOneQueueLeavesRoomForIDs(t *testing.T) {

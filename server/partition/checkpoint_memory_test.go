@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"balsa/internal/wire"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // The snapshot for a checkpoint needs little memory, and ignores later changes.

@@ -13,8 +13,8 @@ import (
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
 )
 
 // CleanerStats counts the work of the log cleaner on this node since it started.

@@ -6,7 +6,7 @@ import (
 
 	"balsa/log"
 	"balsa/raft"
-	"balsa/server/peer"
+	"balsa/server/node/peer"
 )
 
 // CleanedService is the number under which Manager.ServeCleaned must be registered with

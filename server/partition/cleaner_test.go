@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // setBrokerConfig sets a dynamic config of all brokers.

@@ -9,14 +9,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/queueing"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/bounds"
+	"balsa/protocol/rules/queueing"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
 )
 
 // deduplication knows the messages that may be repeated while this replica leads

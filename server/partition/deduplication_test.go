@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/bounds"
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/server/share"
+	"balsa/protocol/rules/bounds"
+	"balsa/server/queue/share"
 )
 
 const window = 5 * time.Minute

@@ -9,17 +9,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/archive/cache"
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/routing"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/routing"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/archive/cache"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // DeadLetters writes dead letters to a topic, also if other nodes lead its partitions.

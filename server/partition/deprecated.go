@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"balsa/log/batch"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // These names stay for released programs. Package delivery replaces most of them.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // ephemeralDir is the directory, in the data directory, for the files of ephemeral replicas. Each

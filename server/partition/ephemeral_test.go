@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/routing"
 	"balsa/log/vfs"
+	"balsa/protocol/rules/routing"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/queue/share"
 )
 
 // declareExclusive makes the fixture's topic an exclusive queue from its next start on.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
 	"balsa/log"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
 	"balsa/raft"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/archive/cache"
 	"balsa/log"
 	"balsa/raft"
+	"balsa/server/archive/cache"
 )
 
 // FetchArgs is a request to read one partition.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 )
 
 // A redrive sends a dead letter to the topic that its headers name, with the rights of whoever runs

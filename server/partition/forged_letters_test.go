@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/config"
+	"balsa/server/metadata"
 )
 
 // validateAs validates records for a client that may write only to the topic own.

@@ -1,8 +1,8 @@
 package partition
 
 import (
-	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 )
 
 // renameForgedUser renames each queueing.UserIDHeader of a record that names another user than its

@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/schedule"
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/schedule"
+	"balsa/server/metadata"
 )
 
 // inspector looks at the keys and headers of a client's batch while it is validated. It finds delays

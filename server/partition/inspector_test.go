@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/keylimit"
 	"balsa/log/batch"
+	"balsa/protocol/rules/keylimit"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 func headed(name, value string) batch.Record {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // restartWith starts the node with an image, as the server does.

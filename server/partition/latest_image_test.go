@@ -3,9 +3,9 @@ package partition
 import (
 	"testing"
 
-	"balsa/server/cluster"
-	"balsa/server/internal/owner"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/metadata/owner"
+	"balsa/server/queue/share"
 )
 
 // configureAheadOfSync gives the node metadata with a config of group g. The manager's Sync lags.

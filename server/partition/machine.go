@@ -8,14 +8,14 @@ import (
 	"maps"
 	"sync"
 
-	"balsa/internal/archive/catalog"
 	"balsa/internal/invariant"
-	"balsa/internal/rules/mirroring"
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/mirroring"
 	"balsa/raft"
-	"balsa/server/delivery"
+	"balsa/server/partition/catalog"
+	"balsa/server/queue/delivery"
 )
 
 // machine is the partition's raft.StateMachine. The log itself holds the records. The machine holds

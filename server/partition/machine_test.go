@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"balsa/log"
-	"balsa/server/share"
+	"balsa/server/queue/share"
 )
 
 // replicaOf returns a replica without a Raft group, for tests of its machine.

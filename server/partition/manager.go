@@ -17,20 +17,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/archive/cache"
-	"balsa/internal/archive/replica"
 	"balsa/internal/memory"
-	"balsa/internal/rules/bounds"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/journal"
 	"balsa/log/vfs"
+	"balsa/protocol/rules/bounds"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
-	"balsa/server/internal/owner"
-	"balsa/server/peer"
+	"balsa/server/archive/cache"
+	"balsa/server/metadata"
+	"balsa/server/metadata/owner"
+	"balsa/server/node/peer"
+	"balsa/server/partition/replica"
+	"balsa/server/queue/delivery"
 )
 
 // Shards provides the state machines of coordinator shards: see package coordinator.

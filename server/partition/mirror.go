@@ -6,10 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/invariant"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/mirroring"
 	"balsa/internal/wire"
 	"balsa/log"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/mirroring"
 	"balsa/raft"
 )
 

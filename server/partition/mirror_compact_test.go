@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"balsa/internal/rules/mirroring"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/mirroring"
 	"balsa/raft"
 )
 

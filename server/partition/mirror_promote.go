@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/mirroring"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/mirroring"
 )
 
 // promotionDue says whether the partition is a mirror that its leader has to promote. That includes a

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/mirroring"
 	"balsa/log/batch"
+	"balsa/protocol/rules/mirroring"
 	"balsa/raft"
 )
 

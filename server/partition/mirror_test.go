@@ -16,13 +16,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/rules/schedule"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 const sourceEpoch = 140

@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/mirroring"
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/mirroring"
 	"balsa/raft"
 )
 

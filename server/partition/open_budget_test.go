@@ -9,7 +9,7 @@ import (
 	"balsa/internal/throttle"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // This test changes GOMAXPROCS, so it must not run in parallel with others.

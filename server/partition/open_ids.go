@@ -3,8 +3,8 @@ package partition
 import (
 	"slices"
 
-	"balsa/internal/rules/bounds"
 	"balsa/log"
+	"balsa/protocol/rules/bounds"
 )
 
 // openIDs remembers the ids of records until they are done (queue.deduplication.until=done). Its owner

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/rules/bounds"
 	"balsa/log/batch"
-	"balsa/server/share"
+	"balsa/protocol/rules/bounds"
+	"balsa/server/queue/share"
 )
 
 func newUnique(t *testing.T) *fixture {

@@ -7,8 +7,8 @@ import (
 
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/metadata"
 )
 
 // Orphans are judged by the newest image. An older one, from the caller or from the last Sync, may

@@ -7,7 +7,7 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/server/delivery"
+	"balsa/server/queue/delivery"
 )
 
 // Outline follows the entries of a partition in a backup, and keeps only a summary: the log start

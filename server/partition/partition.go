@@ -9,17 +9,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/archive/cache"
-	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/replica"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
-	"balsa/server/internal/flow"
+	"balsa/server/archive/cache"
+	"balsa/server/metadata"
+	"balsa/server/partition/catalog"
+	"balsa/server/partition/replica"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/flow"
 )
 
 // Partition is a local replica of a partition. All methods are safe for concurrent use.

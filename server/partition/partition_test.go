@@ -19,8 +19,8 @@ import (
 	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/metadata"
 )
 
 // fixture is a node with a Manager, but without a network. Its clock is moved by the test.

@@ -1,9 +1,9 @@
 package partition
 
 import (
-	"balsa/internal/keylimit"
+	"balsa/protocol/rules/keylimit"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // wakeResumed wakes the waiting fetches of the groups whose pause or reservation may have ended between

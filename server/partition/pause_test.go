@@ -3,9 +3,9 @@ package partition
 import (
 	"testing"
 
-	"balsa/internal/rules/routing"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
+	"balsa/protocol/rules/routing"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
 )
 
 func TestResumeWakesAWaitingFetch(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/queueing"
+	"balsa/server/metadata"
 )
 
 // Limits, order and deduplication hold within a partition. So all producers must choose the same

@@ -3,8 +3,8 @@ package partition
 import (
 	"strconv"
 
-	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 )
 
 // limitTTL gives each record of a valid batch the time to live of the queue's policy, unless its own is

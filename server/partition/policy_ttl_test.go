@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/routing"
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/routing"
+	"balsa/server/metadata"
 )
 
 func TestEachRecordGetsThePolicysTTL(t *testing.T) {

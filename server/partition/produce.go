@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/schedule"
 	"balsa/raft"
 )
 

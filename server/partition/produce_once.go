@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 )
 
 // produceOnce is produce for a queue that takes no message twice. b was validated and h is its

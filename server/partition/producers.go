@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/schedule"
 )
 
 // retainedBatches is the number of each producer's last batches that are remembered, as in Kafka's

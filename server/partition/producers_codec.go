@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"balsa/internal/rules/schedule"
 	"balsa/internal/wire"
 	"balsa/log"
+	"balsa/protocol/rules/schedule"
 )
 
 var errProducerState = errors.New("malformed producer state")

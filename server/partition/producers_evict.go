@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/rules/schedule"
 	"balsa/internal/timers"
+	"balsa/protocol/rules/schedule"
 )
 
 // retrySweeps is timers.ProducerRetry in sweeps.

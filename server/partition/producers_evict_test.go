@@ -10,7 +10,7 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // commitOnce writes one transaction of a producer, without a new epoch, and lets a second pass.

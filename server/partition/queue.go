@@ -4,12 +4,12 @@ import (
 	"encoding/binary"
 	"math"
 
-	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
 )
 
 // maxQueueSegmentBytes is the largest segment of a queue: disk space is freed in whole segments.

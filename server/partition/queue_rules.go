@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // shortTTL is the time to live, in ms, below which each produce sets the timer of expiry. The

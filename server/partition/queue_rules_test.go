@@ -4,10 +4,10 @@ import (
 	"errors"
 	"testing"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
+	"balsa/server/metadata"
 )
 
 // Groups cache their settings by the version of the newest metadata, so the later Sync changes nothing.

@@ -7,14 +7,14 @@ import (
 	"maps"
 	"slices"
 
-	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/verdict"
-	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/schedule"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
+	"balsa/server/coordinator/verdict"
+	"balsa/server/metadata"
+	"balsa/server/partition/catalog"
+	"balsa/server/queue/delivery"
 )
 
 // ErrRestoring means that a replica is not open because its records are being read from the backup.

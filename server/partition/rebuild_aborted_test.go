@@ -3,13 +3,13 @@ package partition
 import (
 	"testing"
 
-	"balsa/internal/archive/catalog"
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
+	"balsa/server/partition/catalog"
 )
 
 // A search for aborted transactions ends at the first one whose last stable offset is beyond the

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/archive/catalog"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/delivery"
+	"balsa/server/partition/catalog"
+	"balsa/server/queue/delivery"
 )
 
 // Preview is the first of the two passes of a restore. It applies the entries of a partition in a

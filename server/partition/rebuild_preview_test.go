@@ -8,14 +8,14 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/verdict"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/internal/owner"
+	"balsa/server/coordinator/verdict"
+	"balsa/server/metadata"
+	"balsa/server/metadata/owner"
+	"balsa/server/partition/catalog"
 )
 
 // backedUpQueue is a queue, and a copy of all entries that its log has ever had.

@@ -4,10 +4,10 @@ import (
 	"crypto/sha256"
 	"slices"
 
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/bounds"
+	"balsa/protocol/rules/queueing"
 )
 
 // DeduplicationHeader is the header with which a producer says that records are the same message. A

@@ -11,7 +11,7 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/delivery"
+	"balsa/server/queue/delivery"
 )
 
 // A queue frees finished records behind one that waits: the leader replicates a limit

@@ -9,8 +9,8 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
 )
 
 const (

@@ -11,13 +11,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/rules/queueing"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 const reclaimSegment = 32 << 10

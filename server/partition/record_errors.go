@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // maxRecordErrors bounds the records that a RecordErrors names, and so the size of a response.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/registering"
+	"balsa/protocol/rules/registering"
 )
 
 // errRegistryLog refuses all changes of the schema registry's log but the registry's own.

@@ -3,10 +3,10 @@ package partition
 import (
 	"cmp"
 
-	"balsa/internal/rules/mirroring"
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/mirroring"
 	"balsa/raft"
 )
 

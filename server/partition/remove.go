@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 const (

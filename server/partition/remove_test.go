@@ -5,7 +5,7 @@ import (
 
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 func TestFailedRemovalIsRepeated(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"balsa/log"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // setAside is a replica that is not open because of an error.

@@ -14,7 +14,7 @@ import (
 
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // place applies a later image. In it the fixture's topic has partition p, or does not exist if p

@@ -11,12 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/archive/replica"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/rules/registering"
 	"balsa/log"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/rules/registering"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
+	"balsa/server/partition/replica"
 )
 
 // localReplica is a local replica of a partition or of a coordinator shard.

@@ -6,7 +6,7 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // logConfig returns the part of a topic's configuration that its log needs. queueSegment is the

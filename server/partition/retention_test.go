@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
-	"balsa/server/cluster"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
+	"balsa/server/metadata"
 )
 
 func (f *fixture) retain() {

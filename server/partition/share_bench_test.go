@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"balsa/log/batch"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // BenchmarkShareGroup delivers batches of 100 records and accepts them, one batch at a time. Each

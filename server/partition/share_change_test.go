@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"balsa/log"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // acknowledgeLater acknowledges records like a fetch does: the decision is deferred.

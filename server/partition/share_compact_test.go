@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"balsa/log/batch"
-	"balsa/server/delivery"
+	"balsa/server/queue/delivery"
 )
 
 // Records that compaction removed from a batch are not delivered, so nobody has to acknowledge

@@ -13,9 +13,9 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // countingBox accepts dead letters and records the bytes that were written together.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/server/share"
+	"balsa/server/queue/share"
 )
 
 // A late request changes nothing if the same coordinator, or its successor, has sent a newer one.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"balsa/log"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // offer parks a fetch with an open offer.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"balsa/log/batch"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // offerSome parks a fetch with an open offer. more may change the request.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"balsa/log/batch"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // Under load, every acquired record is in the response, even between batches of internal entries,

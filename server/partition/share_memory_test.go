@@ -3,8 +3,8 @@ package partition
 import (
 	"testing"
 
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // An acquisition takes only as many records as there is memory for.

@@ -13,9 +13,9 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log/batch"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // stuckBox takes no dead letters.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/server/delivery"
+	"balsa/server/queue/delivery"
 )
 
 // A batch is delivered even if it is larger than one read, or than the bytes that are left in the

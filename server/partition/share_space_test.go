@@ -10,8 +10,8 @@ import (
 
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/cluster"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/queue/share"
 )
 
 // ownBox writes dead letters to the partition that the records come from.

@@ -15,9 +15,9 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/server/cluster"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/metadata"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // group is the share group of these tests.

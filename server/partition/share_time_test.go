@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"balsa/log/batch"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // A delay counts from the broker's receipt of the record. The producer's clock may be wrong, and

@@ -8,8 +8,8 @@ import (
 
 	"balsa/log"
 	"balsa/log/vfs"
-	"balsa/server/delivery"
-	"balsa/server/share"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/share"
 )
 
 // hold restarts the node and then blocks operations of one kind on segment files, until release is

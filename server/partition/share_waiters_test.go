@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"balsa/log/batch"
-	"balsa/server/delivery"
+	"balsa/server/queue/delivery"
 )
 
 func newWaitingFetch(minBytes int64) *delivery.WaitingFetch {

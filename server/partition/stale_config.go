@@ -1,6 +1,6 @@
 package partition
 
-import "balsa/server/cluster"
+import "balsa/server/metadata"
 
 // currentConfig returns the topic's config for a decision to delete records. ok is false if it may
 // be stale. Such a decision must wait, because a newer config may keep the records.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // deleters are the policies that delete records. Each function returns whether it has deleted any.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // openConcurrency is the number of replicas that are opened at a time. Each needs a thread for its

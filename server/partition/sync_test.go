@@ -10,7 +10,7 @@ import (
 	"balsa/log"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // manyTopics returns an image of topics with the given number of partitions each. None of them is

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/invariant"
-	"balsa/internal/rules/schedule"
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/schedule"
 	"balsa/raft"
 )
 

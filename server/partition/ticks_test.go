@@ -9,13 +9,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/archive/catalog"
-	"balsa/internal/rules/schedule"
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/log/vfs"
+	"balsa/protocol/rules/schedule"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
+	"balsa/server/partition/catalog"
 )
 
 func (f *fixture) sendTick(producer int64, minute int64) error {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"balsa/internal/archive/cache"
 	"balsa/log"
+	"balsa/server/archive/cache"
 )
 
 // lookupTimeout bounds a lookup by time in the archive. It is less than the 30 s that clients wait

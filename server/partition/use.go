@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"balsa/log/batch"
-	"balsa/server/internal/flow"
+	"balsa/server/queue/flow"
 )
 
 // countPublished counts the records of a committed batch.

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"balsa/internal/invariant"
-	"balsa/internal/rules/queueing"
 	"balsa/log/batch"
-	"balsa/server/cluster"
+	"balsa/protocol/rules/queueing"
+	"balsa/server/metadata"
 )
 
 // The beginnings of the headers that the broker vouches for, without and with the sender's name.

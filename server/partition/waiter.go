@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"balsa/log"
-	"balsa/server/delivery"
-	"balsa/server/internal/flow"
+	"balsa/server/queue/delivery"
+	"balsa/server/queue/flow"
 )
 
 // Waiter wakes a parked fetch when the partitions that it watches have new records. One Waiter can

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"balsa/log/batch"
-	"balsa/server/delivery"
+	"balsa/server/queue/delivery"
 )
 
 func TestDisputedClockDeletesNothingByAge(t *testing.T) {

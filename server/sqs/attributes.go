@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/sqs/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"net/http"
 
 	"balsa/internal/httpserver"
+	"balsa/protocol/acl"
 	"balsa/server/access"
-	"balsa/server/acl"
-	"balsa/server/sigv4"
+	"balsa/server/sqs/sigv4"
 	"balsa/server/sqs/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
-	"balsa/server/sigv4"
+	"balsa/server/sqs/sigv4"
 	"balsa/server/sqs/wire"
 )
 

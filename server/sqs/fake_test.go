@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/access"
 )
 

@@ -15,12 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/memory"
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/throttle"
+	"balsa/protocol/acl"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/bounds"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/sqs/wire"
 )
 

@@ -17,9 +17,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/acl"
 )
 
 func TestStopAnswersWaitingCalls(t *testing.T) {

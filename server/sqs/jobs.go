@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/priority"
-	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/priority"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/sqs/wire"
 )
 

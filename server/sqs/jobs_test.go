@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/schedule"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/schedule"
 	"balsa/server/access"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/sqs/wire"
 )
 

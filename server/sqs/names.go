@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/sqs/wire"
 )
 

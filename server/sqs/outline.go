@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
 )
 

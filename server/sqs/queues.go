@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/sqs/wire"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/bounds"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/sqs/wire"
 )
 

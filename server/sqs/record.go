@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/priority"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/schedule"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/priority"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/schedule"
 	"balsa/server/sqs/wire"
 )
 

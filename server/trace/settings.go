@@ -14,8 +14,8 @@ import (
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 
+	"balsa/server/auth/tlsfiles"
 	"balsa/server/config"
-	"balsa/server/tlsfiles"
 )
 
 // newExporter reads the variables that OpenTelemetry's SDKs read as well. A mistake in those for

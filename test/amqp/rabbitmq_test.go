@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"balsa/internal/amqp"
 	"balsa/internal/testenv"
+	"balsa/protocol/amqp"
 	"balsa/test/harness/amqpclient"
 	"balsa/test/internal/amqpscript"
 	"balsa/test/internal/rabbitmq"

@@ -37,37 +37,37 @@ var only = []struct {
 	{
 		"github.com/twmb/franz-go/pkg/kmsg",
 		[]string{
-			"internal/client/mirror", "internal/response",
-			"protocol", "server", "server/handler", "server/gateway", "server/group", "server/offsets",
-			"server/txn", "server/cluster", "server/coordinator", "server/controller", "server/access",
-			"server/acl", "server/admin", "cmd/balsa", "internal/rules/kafkaerr", "internal/client/operator",
-			"protocol/queue", "server/console", "server/internal/owner", "server/internal/parts",
-			"server/internal/ownership", "server/internal/leadership", "server/internal/membership",
-			"server/internal/remote", "server/internal/amqpserver", "internal/rules/routing",
-			"internal/rules/nodestate", "server/internal/initial", "server/internal/sqsbridge",
-			"internal/rules/acquired", "server/internal/amqpserver/management", "internal/rules/mirroring",
-			"server/internal/registry", "internal/client/schemas",
+			"protocol/client/mirror", "protocol/response",
+			"protocol", "server", "server/kafka/handler", "server/kafka/gateway", "server/coordinator/group", "server/coordinator/offsets",
+			"server/coordinator/txn", "server/metadata", "server/coordinator", "server/control/controller", "server/access",
+			"protocol/acl", "server/monitor/admin", "cmd/balsa", "protocol/kafkaerr", "protocol/client/operator",
+			"protocol/queue", "server/console", "server/metadata/owner", "protocol/parts",
+			"server/access/ownership", "server/control/leadership", "server/control/membership",
+			"server/control/remote", "server/amqp", "protocol/rules/routing",
+			"protocol/rules/nodestate", "server/control/initial", "server/sqs/bridge",
+			"protocol/rules/acquired", "server/amqp/management", "protocol/rules/mirroring",
+			"server/registry", "protocol/client/schemas",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kgo",
 		[]string{
-			"cmd/balsa", "cmd/balsa/sharegroup", "internal/client/loadgen", "internal/client/schemas", "protocol/queue",
-			"server/sqs", "server/console", "internal/rules/kafkaerr", "server/internal/amqpserver",
-			"internal/rules/routing", "server/internal/remote", "internal/rules/acquired", "server/internal/push",
-			"internal/client/mirror",
+			"cmd/balsa", "cmd/balsa/sharegroup", "protocol/client/loadgen", "protocol/client/schemas", "protocol/queue",
+			"server/sqs", "server/console", "protocol/kafkaerr", "server/amqp",
+			"protocol/rules/routing", "server/control/remote", "protocol/rules/acquired", "server/queue/push",
+			"protocol/client/mirror",
 		},
 		"the broker is no client of itself; front ends share only the type of records with package queue",
 	},
 	{
 		"github.com/twmb/franz-go/pkg/kadm",
-		[]string{"cmd/balsa", "internal/client/mirror"},
+		[]string{"cmd/balsa", "protocol/client/mirror"},
 		"it needs a kgo.Client, which front ends in the process do not have",
 	},
 	{
 		"github.com/prometheus",
-		[]string{"server/metrics", "cmd/balsa"},
+		[]string{"server/monitor/metrics", "cmd/balsa"},
 		"the rest of the broker counts with atomics and package histogram",
 	},
 	{
@@ -76,17 +76,17 @@ var only = []struct {
 		"the rest of the broker only says what it did with which records",
 	},
 	{
-		"balsa/server/delivery",
-		[]string{"server", "server/handler", "server/partition", "server/internal/push"},
+		"balsa/server/queue/delivery",
+		[]string{"server", "server/kafka/handler", "server/partition", "server/queue/push"},
 		"share groups are reached by way of their partition (Partition.Delivery)",
 	},
 	{
 		"balsa/server/access",
 		[]string{
-			"server", "server/admin", "server/gateway", "server/handler", "server/sqs", "server/console",
-			"server/internal/amqpserver", "server/internal/push", "server/internal/amqpserver/management",
-			"server/internal/registry",
-			"server/internal/sqsbridge",
+			"server", "server/monitor/admin", "server/kafka/gateway", "server/kafka/handler", "server/sqs", "server/console",
+			"server/amqp", "server/queue/push", "server/amqp/management",
+			"server/registry",
+			"server/sqs/bridge",
 		},
 		"requests are allowed or refused in the front ends, not behind them",
 	},
@@ -96,22 +96,22 @@ var only = []struct {
 // or replaced without the rest.
 var narrow = map[string][]string{
 	// It must work with a cluster that it knows only by Kafka's requests.
-	"internal/client/operator": {
-		"internal/amqp", "internal/rules/routing", "internal/rules/owned", "internal/tagged",
-		"internal/human", "internal/keylimit", "internal/rules/kafkaerr", "internal/rules/queueing",
-		"internal/rules/nodestate", "internal/rules/mirroring", "internal/rules/registering",
-		"internal/safetext", "internal/timers", "internal/wire", "protocol", "protocol/queue", "server/acl",
+	"protocol/client/operator": {
+		"protocol/amqp", "protocol/rules/routing", "protocol/rules/owned", "protocol/tagged",
+		"internal/human", "protocol/rules/keylimit", "protocol/kafkaerr", "protocol/rules/queueing",
+		"protocol/rules/nodestate", "protocol/rules/mirroring", "protocol/rules/registering",
+		"internal/safetext", "internal/timers", "internal/wire", "protocol", "protocol/queue", "protocol/acl",
 	},
 	"protocol/queue": {
-		"internal/human", "internal/keylimit", "internal/priority", "internal/rules/kafkaerr",
-		"internal/rules/queueing", "internal/rules/schedule", "internal/stack", "internal/timers",
-		"internal/extension", "internal/rules/routing", "internal/tagged", "log/batch", "protocol", "server/share",
-		"internal/rules/acquired",
+		"internal/human", "protocol/rules/keylimit", "protocol/rules/priority", "protocol/kafkaerr",
+		"protocol/rules/queueing", "protocol/rules/schedule", "internal/stack", "internal/timers",
+		"internal/extension", "protocol/rules/routing", "protocol/tagged", "log/batch", "protocol", "server/queue/share",
+		"protocol/rules/acquired",
 	},
 	// It reads the table of the handlers, but calls them only through an interface.
-	"server/gateway": {
-		"raft", "server/access", "server/cluster", "server/handler", "server/internal/facts", "server/internal/parts",
-		"server/peer", "internal/bytepool", "internal/extension", "internal/stack", "internal/timers", "internal/wire",
+	"server/kafka/gateway": {
+		"raft", "server/access", "server/metadata", "server/kafka/handler", "server/kafka/facts", "protocol/parts",
+		"server/node/peer", "internal/bytepool", "internal/extension", "internal/stack", "internal/timers", "internal/wire",
 	},
 }
 
@@ -223,7 +223,7 @@ func TestNarrowPackages(t *testing.T) {
 func TestHandlersAreCalledInOnePlace(t *testing.T) {
 	calls := 0
 	for _, s := range load(t) {
-		if s.pkg != "server/handler" || s.test {
+		if s.pkg != "server/kafka/handler" || s.test {
 			continue
 		}
 		ast.Inspect(s.file, func(node ast.Node) bool {
@@ -236,7 +236,7 @@ func TestHandlersAreCalledInOnePlace(t *testing.T) {
 				return true
 			}
 			if table, ok := method.X.(*ast.SelectorExpr); method.Sel.Name == "startProduce" || ok && table.Sel.Name == "api" {
-				if calls++; s.path != "server/handler/call.go" {
+				if calls++; s.path != "server/kafka/handler/call.go" {
 					t.Errorf("%s: a handler is called past the guards", s.fileSet.Position(called.Pos()))
 				}
 			}

@@ -10,7 +10,7 @@ import (
 // places at which a client's request finds its replica may do it.
 func TestOnlyClientsHurryElections(t *testing.T) {
 	allowed := []string{
-		"server/handler/metadata.go", "server/handler/partitions.go", "server/push.go",
+		"server/kafka/handler/metadata.go", "server/kafka/handler/partitions.go", "server/push.go",
 		"server/partition/manager.go", "raft/pre_vote_service.go", // these pass the call on
 	}
 	for _, s := range product(t) {

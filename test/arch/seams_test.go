@@ -11,8 +11,8 @@ var seams = []struct {
 	pkg, name string
 	most      int
 }{
-	{"server/delivery", "Log", 9},
-	{"server/delivery", "Proposal", 3},
+	{"server/queue/delivery", "Log", 9},
+	{"server/queue/delivery", "Proposal", 3},
 }
 
 func TestSeamsStayNarrow(t *testing.T) {

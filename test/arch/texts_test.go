@@ -11,13 +11,13 @@ import (
 
 // readsErrorTexts lists the files that may search the text of an error.
 var readsErrorTexts = []string{
-	"internal/rules/kafkaerr/frozen.go",
+	"protocol/kafkaerr/frozen.go",
 	// These read the errors of libraries, which export no values for them.
-	"cmd/balsa/internal/connect/dial_tls.go", "internal/archive/store/s3_credentials.go",
-	"internal/client/operator/probe.go", "internal/rules/kafkaerr/coordinators.go", "server/network/security.go",
+	"cmd/balsa/internal/connect/dial_tls.go", "server/platform/store/s3_credentials.go",
+	"protocol/client/operator/probe.go", "protocol/kafkaerr/coordinators.go", "server/kafka/network/security.go",
 	// These only lay out a message, and work with any wording.
 	"cmd/balsa/config_initial.go", "cmd/balsa/internal/queuecmd/schedule_create.go",
-	"internal/rules/kafkaerr/explained.go",
+	"protocol/kafkaerr/explained.go",
 }
 
 var (

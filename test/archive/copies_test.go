@@ -16,7 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/archive/backup"
+	"balsa/server/archive/backup"
 	"balsa/test/harness"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/archive/catalog"
+	"balsa/server/partition/catalog"
 	"balsa/test/archive/stores"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/archive/catalog"
+	"balsa/server/partition/catalog"
 	"balsa/test/archive/stores"
 )
 

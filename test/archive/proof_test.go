@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/lease"
 	"balsa/protocol"
+	"balsa/server/archive/backup"
+	"balsa/server/archive/lease"
 )
 
 // TestBackupMends damages the backup of three running nodes in several ways.

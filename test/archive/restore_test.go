@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/archive/backup"
+	"balsa/server/archive/backup"
 	"balsa/test/internal/numbered"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"filippo.io/age"
 
-	"balsa/internal/archive/store"
-	"balsa/internal/archive/store/storetest"
 	"balsa/internal/testenv"
+	"balsa/server/platform/store"
+	"balsa/server/platform/store/storetest"
 	"balsa/test/archive/stores"
 )
 

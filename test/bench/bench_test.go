@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/loadgen"
+	"balsa/protocol/client/loadgen"
 	"balsa/test/bench/measure"
 )
 

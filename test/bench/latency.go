@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/client/loadgen"
+	"balsa/protocol/client/loadgen"
 	"balsa/test/bench/measure"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 	"balsa/test/harness"
 )
 

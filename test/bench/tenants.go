@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"balsa/internal/keylimit"
+	"balsa/protocol/rules/keylimit"
 	"balsa/test/bench/measure"
 	"balsa/test/harness"
 )

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/amqp"
 	"balsa/internal/timers"
+	"balsa/protocol/amqp"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 	"balsa/test/harness/amqpclient"

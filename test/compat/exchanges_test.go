@@ -8,7 +8,7 @@ import (
 	"errors"
 	"slices"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/test/harness/amqpclient"
 )
 

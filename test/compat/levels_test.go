@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"slices"
 
-	"balsa/internal/client/operator"
-	"balsa/server/cluster"
+	"balsa/protocol/client/operator"
+	"balsa/server/metadata"
 	"balsa/test/harness"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/raft"
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 	"balsa/test/internal/numbered"

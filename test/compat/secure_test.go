@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 )

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	queues "balsa/protocol/queue"
 	"balsa/test/fixture"
 	"balsa/test/harness"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/client/operator"
-	"balsa/server/cluster"
+	"balsa/protocol/client/operator"
+	"balsa/server/metadata"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 	"balsa/test/internal/numbered"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/server/clusterca"
+	"balsa/server/auth/clusterca"
 )
 
 // template returns the rendered chart, or helm's error.

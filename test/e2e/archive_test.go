@@ -49,7 +49,7 @@ func TestArchiveOfFormatVersion1Restores(t *testing.T) {
 		{fmt.Sprintf(`export BALSA_DATA_DIR=%s BALSA_ARCHIVE=%s BALSA_LISTEN=127.0.0.1:%d BALSA_BROKERS=127.0.0.1:%[3]d BALSA_ADMIN_LISTEN=none
 			trap 'kill $(jobs -p); wait' EXIT`, t.TempDir(), t.TempDir(), ports[0]), ""},
 		{
-			"balsa restore --from internal/archive/testdata/version-1 2>&1 | grep -o '4 topics.*'",
+			"balsa restore --from server/archive/testdata/version-1 2>&1 | grep -o '4 topics.*'",
 			"4 topics, 4 partitions, as of 2026-12-28T08:48:42.63Z",
 		},
 		{"balsa server 2>/dev/null & balsa cluster status --wait 2m", "..."},
@@ -58,6 +58,6 @@ func TestArchiveOfFormatVersion1Restores(t *testing.T) {
 		{"balsa queue receive jobs --max 1 --wait 1m --exec 'cat; echo'", "waiting\nhandled 1 message, 0 failed"},
 		// A second cluster with the same id would delete the first one's segments as orphans.
 		{`until [ -e $BALSA_ARCHIVE/started ] || [ $SECONDS -gt 300 ]; do sleep 0.1; done
-			balsa restore --from internal/archive/testdata/version-1 --data-dir $BALSA_DATA_DIR/again 2>&1 | grep -o 'has already run'`, "has already run"},
+			balsa restore --from server/archive/testdata/version-1 --data-dir $BALSA_DATA_DIR/again 2>&1 | grep -o 'has already run'`, "has already run"},
 	}, nil)
 }

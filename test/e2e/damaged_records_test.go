@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/rules/nodestate"
+	"balsa/protocol/rules/nodestate"
 )
 
 func changeOneByte(file string) error {

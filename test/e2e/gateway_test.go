@@ -18,13 +18,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/platform"
 	"balsa/log/batch"
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
+	"balsa/server/platform"
 	"balsa/test/harness"
 )
 

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/metadata"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 )

@@ -50,7 +50,7 @@ func TestRabbitMQPages(t *testing.T) {
 	}
 	_, moving, _ := strings.Cut(readPage(t, "docs/moving.md"), "## From RabbitMQ\n")
 	moving, _, _ = strings.Cut(moving, "\n## ")
-	moving = strings.ReplaceAll(moving, "definitions.json", "internal/client/rabbitmq/testdata/rabbitmq-4.json")
+	moving = strings.ReplaceAll(moving, "definitions.json", "protocol/client/rabbitmq/testdata/rabbitmq-4.json")
 	steps := []step{{"scripts/cluster.sh up --nodes 1 --amqp", "..."}, {"export BALSA_BROKERS=localhost:9092", ""}}
 	tell(t, append(steps, stepsOf(t, readPage(t, "docs/amqp.md")+moving)...), nil)
 }

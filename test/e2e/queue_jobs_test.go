@@ -12,9 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
 )
 

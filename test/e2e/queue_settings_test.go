@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
 )
 

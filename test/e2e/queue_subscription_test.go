@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
-	"balsa/server/gateway"
+	"balsa/server/kafka/gateway"
 )
 
 // subscriber is a queue that subscribes to the topic orders.

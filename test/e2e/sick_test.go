@@ -17,11 +17,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/platform"
-	"balsa/internal/rules/nodestate"
 	"balsa/log/vfs"
+	"balsa/protocol/rules/nodestate"
 	"balsa/server"
 	"balsa/server/config"
+	"balsa/server/platform"
 )
 
 // sickCluster has three brokers in this process. The disk of the first can be made sick.

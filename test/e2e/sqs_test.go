@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/server/access"
-	"balsa/server/acl"
 	"balsa/server/config"
 	"balsa/test/harness/sqsclient"
 )

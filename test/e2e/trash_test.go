@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"balsa/internal/platform"
 	"balsa/internal/testenv"
+	"balsa/server/platform"
 )
 
 func TestDeletedTopicPassesThroughTheTrash(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"balsa/internal/client/loadgen"
+	"balsa/protocol/client/loadgen"
 )
 
 // CPUTime returns the user and system time that the processes have used.

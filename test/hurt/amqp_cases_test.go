@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/bounds"
+	"balsa/protocol/rules/routing"
 	"balsa/test/harness/amqpclient"
 )
 

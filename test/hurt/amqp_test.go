@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
-	"balsa/internal/amqp"
 	"balsa/internal/timers"
+	"balsa/protocol/amqp"
 	"balsa/test/harness"
 	"balsa/test/harness/amqpclient"
 )

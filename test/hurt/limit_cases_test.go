@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/schemas"
-	"balsa/internal/rules/bounds"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/registering"
 	"balsa/log/batch"
+	"balsa/protocol/client/schemas"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/bounds"
+	"balsa/protocol/rules/registering"
 )
 
 // adder adds some things in one request. n counts the calls.

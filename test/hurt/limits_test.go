@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/bounds"
+	"balsa/protocol/rules/bounds"
 	"balsa/test/harness"
 )
 

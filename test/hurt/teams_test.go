@@ -18,10 +18,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"balsa/internal/rules/kafkaerr"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 )

@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/priority"
 	"balsa/internal/testenv"
 	queues "balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/priority"
 	"balsa/test/harness"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/keylimit"
 	"balsa/internal/testenv"
+	"balsa/protocol/rules/keylimit"
 	"balsa/test/harness"
 )
 

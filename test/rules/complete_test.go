@@ -95,7 +95,7 @@ func productRules(t *testing.T) (names []string) {
 	}
 	page := read(t, "docs/configuration.md")
 	names = append(names, matches("`((?:queue|share|errors\\.deadletterqueue)(?:\\.[a-z]+)+)", page)...)
-	source := read(t, "internal/rules/queueing/*.go") + read(t, "internal/priority/*.go")
+	source := read(t, "protocol/rules/queueing/*.go") + read(t, "protocol/rules/priority/*.go")
 	names = append(names, matches(`= "((?:balsa|queue)(?:\.[a-z]+)+)"`, source)...)
 	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ".version") })
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 	"balsa/test/harness/amqpclient"
 )
 

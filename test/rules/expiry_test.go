@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 )
 
 // expires is long enough for a command to start on a slow machine.

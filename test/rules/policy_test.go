@@ -3,9 +3,9 @@
 package rules
 
 import (
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 )
 
 // declareWithPolicy is create for a rule with a policy, which reaches only the queues that AMQP declares.

@@ -5,9 +5,9 @@ package rules
 import (
 	"time"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 )
 
 const maxPriority = "queue.max.priority"

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
 )
 

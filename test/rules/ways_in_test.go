@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
 	"balsa/test/harness/amqpclient"
 )

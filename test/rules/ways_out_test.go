@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
 	"balsa/test/harness/amqpclient"
 )

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"balsa/internal/client/loadgen"
+	"balsa/protocol/client/loadgen"
 )
 
 var (

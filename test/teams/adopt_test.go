@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/owned"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/owned"
+	"balsa/protocol/rules/routing"
 	"balsa/test/harness/amqpclient"
 )
 

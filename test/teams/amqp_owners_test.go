@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
 	"balsa/test/harness/amqpclient"
 )
 

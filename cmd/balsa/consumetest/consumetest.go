@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/recordcmd"
-	"balsa/internal/platform"
+	"balsa/server/platform"
 )
 
 // Follow is `balsa consume TOPIC --group GROUP`. It passes each record to read instead of printing

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
 	"balsa/server/partition"
 	"balsa/test/archive/stores"
 )

@@ -19,8 +19,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"balsa/internal/archive/store"
 	"balsa/server/partition"
+	"balsa/server/platform/store"
 	"balsa/test/archive/stores"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"balsa/internal/archive/store"
 	"balsa/internal/timers"
+	"balsa/server/platform/store"
 	"balsa/test/harness"
 )
 

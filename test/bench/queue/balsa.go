@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
+	"balsa/protocol/rules/keylimit"
 	"balsa/test/harness"
 	"balsa/test/internal/distance"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 )
 
 const (

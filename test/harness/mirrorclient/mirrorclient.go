@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/log/batch"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/tagged"
 )
 
 // Topic is a topic with one partition. Its methods return the broker's refusal, and end the test if no

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/priority"
+	"balsa/protocol/rules/priority"
 	"balsa/test/internal/history"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/priority"
+	"balsa/protocol/rules/priority"
 	"balsa/test/internal/history"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/priority"
+	"balsa/protocol/rules/priority"
 )
 
 // Op is a kind of event. Its comment names the fields of Event that it uses.

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/store"
 	"balsa/internal/human"
+	"balsa/server/archive/backup"
+	"balsa/server/platform/store"
 )
 
 type copyCmd struct {

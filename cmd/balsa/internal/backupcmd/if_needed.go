@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/store"
-	"balsa/internal/platform"
 	"balsa/server"
+	"balsa/server/platform"
+	"balsa/server/platform/store"
 )
 
 // restoreIfNeeded is Run with --if-needed.

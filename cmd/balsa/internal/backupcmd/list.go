@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/store"
 	"balsa/internal/human"
+	"balsa/server/archive/backup"
+	"balsa/server/platform/store"
 )
 
 // Cmd is `balsa backup`.

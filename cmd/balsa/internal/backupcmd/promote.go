@@ -9,9 +9,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/archive/lease"
-	"balsa/internal/client/operator"
 	"balsa/protocol"
+	"balsa/protocol/client/operator"
+	"balsa/server/archive/lease"
 )
 
 type promoteCmd struct {

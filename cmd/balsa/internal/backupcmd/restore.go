@@ -10,13 +10,13 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/archive/backup"
 	"balsa/internal/human"
-	"balsa/internal/platform"
 	"balsa/internal/safetext"
 	"balsa/log/vfs"
 	"balsa/server"
-	"balsa/server/cluster"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
+	"balsa/server/platform"
 )
 
 // RestoreCmd is `balsa restore`.

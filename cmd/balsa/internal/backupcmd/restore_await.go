@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/health"
-	"balsa/internal/client/operator"
 	"balsa/internal/timers"
 	"balsa/protocol"
+	"balsa/protocol/client/operator"
+	"balsa/server/archive/health"
 )
 
 const (

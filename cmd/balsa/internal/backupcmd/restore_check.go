@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
-	"balsa/server/acl"
-	"balsa/server/cluster"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
 )
 
 // withTopicConfigs applies --topic-config to the configs of a topic.

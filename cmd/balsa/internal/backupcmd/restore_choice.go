@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
 	"balsa/internal/human"
+	"balsa/server/archive/backup"
 )
 
 // candidate is one of the topics that have had a name.

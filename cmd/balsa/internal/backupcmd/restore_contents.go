@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/archive/backup"
-	"balsa/server/cluster"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
 	"balsa/server/partition"
 )
 

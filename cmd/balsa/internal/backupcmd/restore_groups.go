@@ -10,13 +10,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/keylimit"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/schedule"
 	"balsa/internal/safetext"
+	"balsa/protocol/acl"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
-	"balsa/server/acl"
-	"balsa/server/cluster"
+	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/rules/schedule"
+	"balsa/server/metadata"
 )
 
 // restoredGroup is a share group that comes back with a topic. The state of its messages is in the

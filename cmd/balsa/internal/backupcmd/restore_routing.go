@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/archive/backup"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
-	"balsa/server/cluster"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/routing"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
 )
 
 // A topic's declaration and bindings need the topic, so they come after it. A repeated command adds

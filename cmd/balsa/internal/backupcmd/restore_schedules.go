@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/schedule"
 	"balsa/internal/safetext"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/schedule"
 )
 
 // planSchedules sets the schedules of a queue. A copy's schedules are paused while the original

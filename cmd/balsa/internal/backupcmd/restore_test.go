@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/archive/backup"
-	"balsa/internal/client/operator"
 	"balsa/protocol"
-	"balsa/server/cluster"
+	"balsa/protocol/client/operator"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
 )
 
 func TestMeant(t *testing.T) {

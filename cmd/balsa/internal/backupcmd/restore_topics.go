@@ -13,15 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/rules/queueing"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
-	"balsa/server/cluster"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/rules/queueing"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
 )
 
 // topicRestore is one call of `balsa restore --running`.

@@ -6,8 +6,8 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
 )
 
 // statusInterval is the time between two looks at a running cluster's archive.

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/store"
-	"balsa/internal/rules/routing"
-	"balsa/server/cluster"
+	"balsa/protocol/rules/routing"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
+	"balsa/server/platform/store"
 )
 
 // Selection has the flags that choose topics of a backup.

@@ -8,9 +8,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/lease"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
+	"balsa/server/archive/backup"
+	"balsa/server/archive/lease"
 )
 
 type snapshotCmd struct {

@@ -13,10 +13,10 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/daemon"
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/store"
 	"balsa/internal/human"
+	"balsa/server/archive/backup"
 	"balsa/server/config"
+	"balsa/server/platform/store"
 )
 
 // Source are the flags that name a backup. They take the server's settings from the same places as

@@ -7,7 +7,7 @@ import (
 
 	"filippo.io/age"
 
-	"balsa/internal/archive/store"
+	"balsa/server/platform/store"
 )
 
 func TestFromFlagsLeaveTheSettings(t *testing.T) {

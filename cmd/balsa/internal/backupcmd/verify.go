@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
-	"balsa/server/cluster"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
 )
 
 type verifyCmd struct {

@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/lease"
-	"balsa/internal/archive/store"
-	"balsa/internal/archive/tier"
 	"balsa/raft"
+	"balsa/server/archive/backup"
+	"balsa/server/archive/lease"
+	"balsa/server/archive/tier"
+	"balsa/server/partition/catalog"
+	"balsa/server/platform/store"
 )
 
 // archiveHeads is what the claim and the leases say about an archive.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"balsa/internal/archive/backup"
 	"balsa/internal/human"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/archive/backup"
+	"balsa/server/metadata"
 	"balsa/server/partition"
 )
 

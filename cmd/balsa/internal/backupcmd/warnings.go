@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"balsa/internal/archive/backup"
 	"balsa/internal/human"
+	"balsa/server/archive/backup"
 )
 
 // timeWarnings says how a plan may fall short of the time that was asked for. The plan has been

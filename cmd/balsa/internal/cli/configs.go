@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // ParseConfigs turns name=value pairs into the values that brokers take.

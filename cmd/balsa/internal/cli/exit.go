@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/tagged"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/tagged"
 )
 
 // rights has a bit for each operation that the user may do. A command looks at them before a request

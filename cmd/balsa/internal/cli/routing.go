@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // PrintDeclaration prints the properties of an exchange or a declared queue.

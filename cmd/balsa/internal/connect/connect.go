@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/platform"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
+	"balsa/protocol/kafkaerr"
+	"balsa/server/platform"
 )
 
 // Connection is embedded by every command that is a client of a cluster.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 )
 
 // unreachable is the error when no broker answered. It names the cause for each address.

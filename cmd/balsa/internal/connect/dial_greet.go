@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/platform"
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
+	"balsa/server/platform"
 )
 
 // Reasons why an address has no broker, besides the errors of the system.

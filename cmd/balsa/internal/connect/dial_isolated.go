@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 )
 
 // errIsolated is the reason why a node that has lost its cluster closes connections.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 )
 
 // IsHangUp reports whether the broker has closed the connection. The error depends on whether the

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
+	"balsa/protocol/kafkaerr"
 )
 
 // loginHook notices that a broker closes connections without an answer. It does so if it wants a

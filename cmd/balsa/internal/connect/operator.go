@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // Operator returns the cluster behind a client of this connection.

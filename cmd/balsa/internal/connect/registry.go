@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 // Registry is embedded by the commands that use a schema registry.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 )
 
 // imageVariable is set by the container image. There balsa takes the place of another broker, so it reads

@@ -9,8 +9,8 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/server"
-	"balsa/server/cluster"
 	"balsa/server/config"
+	"balsa/server/metadata"
 )
 
 // source has the settings that one place gives, by their names.

@@ -1,6 +1,6 @@
 package doctor
 
-import "balsa/internal/client/operator"
+import "balsa/protocol/client/operator"
 
 // judgeACLs names the stored ACLs that cannot be enforced. Kafka and earlier releases accept them.
 func (e *examination) judgeACLs() (found []finding) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"balsa/server/acl"
+	"balsa/protocol/acl"
 )
 
 func TestStoredACLWithoutEffectIsNamed(t *testing.T) {

@@ -1,8 +1,8 @@
 package doctor
 
 import (
-	"balsa/internal/client/operator"
 	"balsa/protocol"
+	"balsa/protocol/client/operator"
 )
 
 // archive returns the state of the cluster's archive, or nil if no node tells of one.

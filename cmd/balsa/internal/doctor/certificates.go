@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // judgeCertificates finds certificates that have expired or soon will, by the clocks of their nodes. It

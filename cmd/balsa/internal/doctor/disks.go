@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/nodestate"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/nodestate"
 )
 
 // judgeDisks looks at the disks that hold the records.

@@ -13,9 +13,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/testenv"
 	"balsa/protocol"
+	"balsa/protocol/client/operator"
 )
 
 // A test has only addresses of its own machine, so it describes what a client elsewhere would see.

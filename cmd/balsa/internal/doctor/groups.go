@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/rules/queueing"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/rules/queueing"
 )
 
 // idleGroup is a consumer group or queue without members for which records wait.

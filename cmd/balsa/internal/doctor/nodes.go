@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/nodestate"
 	"balsa/internal/safetext"
 	"balsa/protocol"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/nodestate"
 )
 
 // maxClockOffset is how far the clock of a healthy node may differ from the one here.

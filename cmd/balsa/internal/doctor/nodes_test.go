@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/nodestate"
 	"balsa/protocol"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/nodestate"
 )
 
 func TestDoctorBlamesTheClockHere(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/client/operator"
-	"balsa/internal/keylimit"
 	"balsa/protocol"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/keylimit"
 )
 
 // maxQueueFindings is how many queues get a line of their own for one kind of finding.

@@ -11,8 +11,8 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
 	"balsa/internal/safetext"
+	"balsa/protocol/kafkaerr"
 )
 
 // judge returns the findings in the order in which a client would meet the faults.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // judgeUnguarded names the nodes that have security in their data, but do not enforce it, and those

@@ -3,7 +3,7 @@ package doctor
 import (
 	"slices"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // judgeUnsynced names the topics that acknowledge records before an fsync. Nodes with different settings

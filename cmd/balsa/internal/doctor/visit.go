@@ -16,12 +16,12 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/nodestate"
 	"balsa/protocol"
+	"balsa/protocol/acl"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
-	"balsa/server/acl"
+	"balsa/protocol/rules/nodestate"
 )
 
 // examination is what a client sees of a cluster.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/rules/routing"
 )
 
 // oneBinding is embedded by the commands that name a binding.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/rules/routing"
 )
 
 type createCmd struct {

@@ -6,7 +6,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/rules/routing"
 )
 
 type deleteCmd struct {

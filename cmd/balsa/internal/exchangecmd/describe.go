@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/routing"
 )
 
 type describeCmd struct {

@@ -11,11 +11,11 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/amqp"
-	"balsa/internal/client/operator"
-	"balsa/internal/client/rabbitmq"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/client/rabbitmq"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 )
 
 // Cmd is `balsa exchange`.

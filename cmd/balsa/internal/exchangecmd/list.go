@@ -8,7 +8,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 type listCmd struct {

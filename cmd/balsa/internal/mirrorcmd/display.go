@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/mirror"
 	"balsa/internal/human"
 	"balsa/internal/timers"
+	"balsa/protocol/client/mirror"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/mirror"
 	"balsa/internal/httpserver"
+	"balsa/protocol/client/mirror"
 )
 
 // serveMetrics serves the metrics of a copy until stop is called.

@@ -11,8 +11,8 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/mirror"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/mirror"
 )
 
 // Cmd is `balsa mirror`.

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
 
-	"balsa/internal/client/mirror"
+	"balsa/protocol/client/mirror"
 )
 
 func someReport() *mirror.Report {

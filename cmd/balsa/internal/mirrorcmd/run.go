@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/mirror"
 	"balsa/internal/human"
+	"balsa/protocol/client/mirror"
 )
 
 type runCmd struct {

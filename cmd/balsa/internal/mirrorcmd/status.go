@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/mirror"
 	"balsa/internal/human"
+	"balsa/protocol/client/mirror"
 )
 
 type statusCmd struct {

@@ -9,10 +9,10 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/owned"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/owned"
 )
 
 type adoptCmd struct {

@@ -9,7 +9,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 )
 

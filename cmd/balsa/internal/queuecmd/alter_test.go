@@ -6,7 +6,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 )
 
 // The parser needs a field for each flag, so those are the one list that the rows cannot make.

@@ -10,8 +10,8 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/human"
-	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 )
 
 // chosenMessages has the flags of the commands that change messages without a receipt.

@@ -15,9 +15,9 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 )
 
 // CreateCmd is `balsa queue create`.

@@ -10,10 +10,10 @@ import (
 	"github.com/alecthomas/kong"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
-	"balsa/internal/keylimit"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
 )
 
 // SwitchedOff returns the spec with the settings that a flag turns off, such as --fair=false. For a

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 )
 
 // waitingRules are the flags for the length of a queue and its numeric priorities.

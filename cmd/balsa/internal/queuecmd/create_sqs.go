@@ -8,7 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/rules/queueing"
 )
 
 // AfterApply fills in the defaults of --sqs for the flags that are not given. kong calls it.

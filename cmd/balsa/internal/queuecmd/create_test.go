@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 )
 
 func TestHintForAQueueAtKafka(t *testing.T) {

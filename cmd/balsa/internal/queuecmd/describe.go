@@ -12,12 +12,12 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
-	"balsa/server/cluster"
+	"balsa/protocol/rules/queueing"
+	"balsa/server/metadata"
 )
 
 // markDeadLetterQueue is the remedy if the brokers find no dead-letter queue behind an exchange.

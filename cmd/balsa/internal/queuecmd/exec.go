@@ -15,7 +15,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/server/filter"
+	"balsa/protocol/rules/filter"
 )
 
 // messageFilter has the flags that choose messages by their headers or key.

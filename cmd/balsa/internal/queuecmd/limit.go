@@ -10,8 +10,8 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/keylimit"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
 )
 
 type limitCmd struct {

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/keylimit"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/keylimit"
 )
 
 // noteLimits prints what a table of limits does not show. before has the limits before the command.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/keylimit"
+	"balsa/protocol/rules/keylimit"
 	"balsa/server/sqs"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 )
 

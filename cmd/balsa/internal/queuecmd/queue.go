@@ -15,12 +15,12 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/routing"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 )
 
 // Cmd is `balsa queue`.

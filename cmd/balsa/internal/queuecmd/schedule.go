@@ -12,10 +12,10 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/owned"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/owned"
 )
 
 // ScheduleCmd is `balsa schedule`.

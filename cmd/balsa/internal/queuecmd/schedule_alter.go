@@ -8,8 +8,8 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
-	"balsa/internal/priority"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/priority"
 )
 
 // scheduleAlterCmd is `balsa schedule alter`. An option that is nil stays as it is.

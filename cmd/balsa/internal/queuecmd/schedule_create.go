@@ -16,10 +16,10 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
-	"balsa/internal/priority"
-	"balsa/internal/rules/schedule"
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/priority"
+	"balsa/protocol/rules/schedule"
 )
 
 // ScheduleCreateCmd is `balsa schedule create`.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 )
 

@@ -15,8 +15,8 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/human"
-	"balsa/internal/rules/queueing"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 )
 
 type sendCmd struct {

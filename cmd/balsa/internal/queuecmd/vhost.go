@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/routing"
 )
 
 // VHostFlag is embedded by the groups of commands that name queues.

@@ -11,8 +11,8 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
 )
 
 // BenchCmd has the three loads.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/loadgen"
+	"balsa/protocol/client/loadgen"
 )
 
 type consumeCmd struct {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/loadgen"
+	"balsa/protocol/client/loadgen"
 )
 
 // ownCPU is the processor time of this process so far.

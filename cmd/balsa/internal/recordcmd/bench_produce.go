@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/loadgen"
+	"balsa/protocol/client/loadgen"
 )
 
 type produceCmd struct {

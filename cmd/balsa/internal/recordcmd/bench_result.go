@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/loadgen"
 	"balsa/internal/human"
+	"balsa/protocol/client/loadgen"
 )
 
 // BenchResult is the outcome of one bench, as --json prints it.

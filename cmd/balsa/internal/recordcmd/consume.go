@@ -16,7 +16,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // ConsumeCmd prints the records of topics.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
+	"balsa/protocol/client/operator"
 )
 
 // outageTimeouts is how many times --timeout a reader with an end waits for a partition that does not

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/client/operator"
 	"balsa/internal/timers"
+	"balsa/protocol/client/operator"
 )
 
 // newPartitions finds partitions that were added after the command started. They are read from

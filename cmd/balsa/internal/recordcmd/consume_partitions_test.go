@@ -15,7 +15,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // A partition that is added while the command runs is read from its first record, for every value

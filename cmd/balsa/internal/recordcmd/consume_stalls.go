@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 )
 
 // stallTime is how long a reader waits for a partition before it asks whether the archive is the

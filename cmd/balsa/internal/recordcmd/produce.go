@@ -11,11 +11,11 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/operator"
 	"balsa/internal/human"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/registering"
+	"balsa/protocol/client/operator"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/registering"
 )
 
 // ProduceCmd sends lines as records.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 // partEncoder encodes the keys or the values of the input. A nil one changes nothing. It warns even

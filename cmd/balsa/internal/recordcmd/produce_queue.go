@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/tagged"
 	"balsa/log/batch"
 	"balsa/protocol"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/tagged"
 )
 
 // kindOf says whether a topic is a queue or a mirror. Both are false after an error. Unlike Queues.Exists,

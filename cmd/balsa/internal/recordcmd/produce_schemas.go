@@ -12,7 +12,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 // SchemaFlags are embedded by the commands that write records with a schema.

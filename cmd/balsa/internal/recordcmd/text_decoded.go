@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/schemas"
 	"balsa/internal/human"
+	"balsa/protocol/client/schemas"
 )
 
 // maxWarnings limits the reasons for failures that a Decoder prints.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 // Printer prints one record.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/client/schemas"
 	"balsa/internal/human"
+	"balsa/protocol/client/schemas"
 )
 
 // givenRecord is a [JSON] record of the input. Its key and value may be any JSON. A string is sent

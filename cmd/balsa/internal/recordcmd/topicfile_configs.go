@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/operator"
 	"balsa/internal/safetext"
+	"balsa/protocol/client/operator"
 )
 
 // importedTopic is the topic that an import creates. It has loadingConfigs until its records are

@@ -9,7 +9,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
-	"balsa/internal/rules/recoveryplan"
+	"balsa/protocol/rules/recoveryplan"
 )
 
 // maxListed limits the printed partitions that go on from a voter's replica.

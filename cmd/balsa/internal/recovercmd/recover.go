@@ -14,13 +14,13 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/internal/human"
-	"balsa/internal/peererr"
-	"balsa/internal/platform"
-	"balsa/internal/rules/kafkaerr"
-	"balsa/internal/rules/recoveryplan"
+	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/recoveryplan"
 	"balsa/raft"
+	"balsa/raft/peererr"
 	"balsa/server"
 	"balsa/server/config"
+	"balsa/server/platform"
 )
 
 // Cmd revives the metadata and the partitions that have lost their majority.

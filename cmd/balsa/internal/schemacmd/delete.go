@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 type deleteCmd struct {

@@ -7,8 +7,8 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/schemas"
 	"balsa/internal/human"
+	"balsa/protocol/client/schemas"
 )
 
 // ImportCmd is `balsa import registry`.

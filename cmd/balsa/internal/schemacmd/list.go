@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/schemas"
-	"balsa/internal/rules/registering"
+	"balsa/protocol/client/schemas"
+	"balsa/protocol/rules/registering"
 )
 
 type listCmd struct {

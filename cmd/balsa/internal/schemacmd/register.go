@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/schemas"
-	"balsa/internal/rules/registering"
-	"balsa/internal/rules/schemadef"
+	"balsa/protocol/client/schemas"
+	"balsa/protocol/rules/registering"
+	"balsa/protocol/rules/schemadef"
 )
 
 // schemaFile is the input of register and check.

@@ -10,7 +10,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 // Cmd is `balsa schema`.

@@ -7,7 +7,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
-	"balsa/internal/client/schemas"
+	"balsa/protocol/client/schemas"
 )
 
 type compatibilityCmd struct {

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/client/schemas"
-	"balsa/internal/rules/registering"
+	"balsa/protocol/client/schemas"
+	"balsa/protocol/rules/registering"
 )
 
 // oneVersion is the optional version of a subject. --version would print balsa's own.

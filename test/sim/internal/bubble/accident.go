@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"balsa/internal/archive/backup"
-	"balsa/internal/archive/lease"
+	"balsa/server/archive/backup"
+	"balsa/server/archive/lease"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"

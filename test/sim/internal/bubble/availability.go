@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"
 )

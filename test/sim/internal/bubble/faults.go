@@ -162,9 +162,9 @@ func stalledFunctions(s plan.Step) process.Choice {
 	const rest = 20 * time.Millisecond
 	switch s.Kind {
 	case plan.StallProposals: // every produce passes this lock, and no change of the metadata does
-		return process.Choice{OneIn: 1, Among: []string{"balsa/server/delivery.(*waitingFetches).postpone"}}
+		return process.Choice{OneIn: 1, Among: []string{"balsa/server/queue/delivery.(*waitingFetches).postpone"}}
 	case plan.StallFetches:
-		return process.Choice{OneIn: 1, Among: []string{"balsa/server/delivery.(*acquisition)."}}
+		return process.Choice{OneIn: 1, Among: []string{"balsa/server/queue/delivery.(*acquisition)."}}
 	case plan.StallAppends:
 		return process.Choice{OneIn: 1, CallsOneIn: 2, Among: []string{"github.com/hashicorp/raft.(*Raft).replicateTo"}}
 	case plan.StallRequests:

@@ -11,7 +11,7 @@ import (
 	"balsa/log/journal"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/server/partition"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"

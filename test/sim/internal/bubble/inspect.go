@@ -10,7 +10,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/server/partition"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/platform"
-	"balsa/internal/rules/recoveryplan"
 	"balsa/log/vfs"
+	"balsa/protocol/rules/recoveryplan"
 	"balsa/server"
+	"balsa/server/platform"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/work"

@@ -12,7 +12,7 @@ import (
 	"balsa/log/batch"
 	"balsa/log/vfs"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/server/partition"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"balsa/raft"
 	"balsa/server"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/test/sim/internal/scale"
 	"balsa/test/sim/internal/work"
 )

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"balsa/internal/platform"
 	"balsa/log/vfs"
 	"balsa/server"
 	"balsa/server/config"
+	"balsa/server/platform"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/disk"
 	"balsa/test/sim/internal/work"

@@ -10,7 +10,7 @@ import (
 
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/server/partition"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )

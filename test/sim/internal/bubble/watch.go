@@ -7,7 +7,7 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/raft"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"

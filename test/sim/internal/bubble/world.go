@@ -16,7 +16,7 @@ import (
 	"weak"
 
 	"balsa/server"
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/director"
 	"balsa/test/sim/internal/disk"

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/archive/store"
-	"balsa/internal/archive/store/storetest"
+	"balsa/server/platform/store"
+	"balsa/server/platform/store/storetest"
 	"balsa/test/sim/internal/plan"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"balsa/internal/archive/store"
+	"balsa/server/platform/store"
 	"balsa/test/sim/internal/plan"
 )
 

@@ -9,10 +9,10 @@ import (
 	"testing/iotest"
 	"time"
 
-	"balsa/internal/archive/catalog"
-	"balsa/internal/archive/store"
-	"balsa/internal/archive/store/storetest"
 	"balsa/internal/timers"
+	"balsa/server/partition/catalog"
+	"balsa/server/platform/store"
+	"balsa/server/platform/store/storetest"
 	"balsa/test/sim/internal/plan"
 )
 

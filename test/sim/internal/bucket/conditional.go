@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"balsa/internal/archive/store"
+	"balsa/server/platform/store"
 )
 
 // Conditional is a Client of a store that has conditional writes.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/archive/store"
+	"balsa/server/platform/store"
 )
 
 // Lose removes objects without a request. putBack stores those again whose names are still free.

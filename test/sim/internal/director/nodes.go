@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

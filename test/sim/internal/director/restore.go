@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"balsa/server/cluster"
+	"balsa/server/metadata"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/platform"
+	"balsa/server/platform"
 	"balsa/test/sim/internal/plan"
 	"balsa/test/sim/internal/work"
 )

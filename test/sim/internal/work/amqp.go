@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/queueing"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/queueing"
+	"balsa/protocol/rules/routing"
 	"balsa/test/internal/check"
 	"balsa/test/sim/internal/plan"
 )

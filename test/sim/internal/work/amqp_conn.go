@@ -8,8 +8,8 @@ import (
 	"net"
 	"time"
 
-	"balsa/internal/amqp"
 	"balsa/internal/timers"
+	"balsa/protocol/amqp"
 	"balsa/test/internal/history"
 )
 

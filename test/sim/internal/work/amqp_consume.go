@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"balsa/internal/amqp"
+	"balsa/protocol/amqp"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"balsa/internal/amqp"
-	"balsa/internal/rules/routing"
+	"balsa/protocol/amqp"
+	"balsa/protocol/rules/routing"
 	"balsa/test/internal/history"
 )
 

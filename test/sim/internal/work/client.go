@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/platform"
 	"balsa/internal/timers"
+	"balsa/server/platform"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )

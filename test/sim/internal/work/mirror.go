@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/client/mirror"
+	"balsa/protocol/client/mirror"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"

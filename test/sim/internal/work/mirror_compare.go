@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/rules/mirroring"
-	"balsa/internal/tagged"
 	"balsa/internal/wire"
 	"balsa/log/batch"
 	"balsa/protocol"
+	"balsa/protocol/rules/mirroring"
+	"balsa/protocol/tagged"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"

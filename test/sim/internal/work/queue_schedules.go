@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"balsa/internal/priority"
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/priority"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/priority"
+	"balsa/protocol/rules/priority"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )

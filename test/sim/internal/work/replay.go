@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"balsa/internal/client/operator"
+	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"balsa/internal/platform"
-	"balsa/internal/priority"
+	"balsa/protocol/rules/priority"
+	"balsa/server/platform"
 	"balsa/test/harness/sqsclient"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"

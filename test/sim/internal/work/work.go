@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/internal/platform"
+	"balsa/server/platform"
 	"balsa/test/internal/check"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"

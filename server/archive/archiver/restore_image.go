@@ -1,0 +1,112 @@
+package archiver
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"balsa/protocol/rules/recoveryplan"
+	"balsa/protocol/rules/schedule"
+	"balsa/raft"
+	"balsa/server/archive/backup"
+	"balsa/server/archive/lease"
+	"balsa/server/metadata"
+	"balsa/server/metadata/owner"
+)
+
+// The old cluster may have used versions of the metadata, producer ids and epochs of coordinators
+// that its last backup of them lacks, and that other groups know. The new cluster begins far beyond
+// them.
+const (
+	versionMargin = 1 << 20
+	epochMargin   = 1 << 12
+)
+
+// restoredImage returns the metadata of a new cluster with some topics of an old one. It has no id
+// yet.
+func restoredImage(
+	old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft.NodeID, hasArchive bool,
+) *cluster.Image {
+	image, empty := *old, cluster.NewImage()
+	image.Version, image.NextProducer = old.Version+versionMargin, old.NextProducer+recoveryplan.ProducerMargin
+	image.Brokers, image.Unregistered = empty.Brokers, empty.Unregistered
+	image.Topics, image.TopicsByName, image.BrokerConfigs = empty.Topics, empty.TopicsByName, empty.BrokerConfigs
+	defaults := maps.Clone(old.BrokerConfigs[raft.NoNode])
+	delete(defaults, lease.PromoteConfig) // the orders were about the old archive
+	delete(defaults, lease.ConfirmConfig)
+	delete(defaults, lease.SnapshotConfig)
+	if len(defaults) > 0 {
+		image.BrokerConfigs[raft.NoNode] = defaults // the configs of single brokers belong to the old machines
+	}
+	image.Settings = empty.Settings
+	settings := maps.Clone(old.Settings[raft.NoNode])
+	if settings.FitTo(len(nodes)); !hasArchive {
+		delete(settings, cluster.SettingBackup)
+	}
+	if len(settings) > 0 {
+		image.Settings[raft.NoNode] = settings
+	}
+	if image.Features = maps.Clone(old.Features); !hasArchive {
+		delete(image.Features, cluster.FeatureArchive)
+	}
+	placed := 0
+	var leftOut []string
+	for _, id := range slices.SortedFunc(maps.Keys(old.Topics), cluster.TopicID.Compare) {
+		t := *old.Topics[id]
+		if !wanted(&t) {
+			leftOut = append(leftOut, t.Name)
+			continue
+		}
+		t.Configs, t.Partitions = t.OwnConfigs(), slices.Clone(t.Partitions)
+		for n, p := range t.Partitions {
+			t.Partitions[n] = cluster.Partition{Replicas: placeReplicas(p.Target(), nodes, placed, t.Internal())}
+			placed++
+		}
+		image.Topics[id], image.TopicsByName[t.Name] = &t, &t
+	}
+	backup.DropRouting(&image, leftOut)
+	return withoutStraySchedules(&image)
+}
+
+// withoutStraySchedules removes the schedules of the queues that an image lacks, with their owners.
+// Otherwise a later queue of the same name would get their messages. It does not change the maps that
+// the image shares with others.
+func withoutStraySchedules(image *cluster.Image) *cluster.Image {
+	image.GroupConfigs = withoutStrays(image, image.GroupConfigs, func(config string) bool { return strings.HasPrefix(config, schedule.ConfigPrefix) })
+	image.Owners = withoutStrays(image, image.Owners, func(key owner.Key) bool { return key.Kind == owner.Schedule })
+	return image
+}
+
+// withoutStrays copies a map by group. In a group without a topic of its name, it leaves out the keys
+// that are stray.
+func withoutStrays[K comparable, V any](image *cluster.Image, groups map[string]map[K]V, stray func(K) bool) map[string]map[K]V {
+	kept := map[string]map[K]V{}
+	for group, values := range groups {
+		if image.TopicsByName[group] == nil {
+			values = maps.Clone(values)
+			maps.DeleteFunc(values, func(key K, _ V) bool { return stray(key) })
+		}
+		if len(values) > 0 {
+			kept[group] = values
+		}
+	}
+	return kept
+}
+
+// placeReplicas returns the replicas of the nth partition. It keeps its old ones if the new cluster
+// has nodes with their ids. Otherwise it gets as many others, round-robin. A shard gets the number
+// that a new cluster of this size would give it.
+func placeReplicas(old, nodes []raft.NodeID, nth int, shard bool) []raft.NodeID {
+	count := min(len(old), len(nodes))
+	if shard {
+		count = min(cluster.CoordinatorReplicas, len(nodes))
+	}
+	if len(old) == count && !slices.ContainsFunc(old, func(id raft.NodeID) bool { return !slices.Contains(nodes, id) }) {
+		return old
+	}
+	replicas := make([]raft.NodeID, count)
+	for i := range replicas {
+		replicas[i] = nodes[(nth+i)%len(nodes)]
+	}
+	return replicas
+}

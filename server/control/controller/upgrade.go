@@ -1,0 +1,140 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/kafkaerr"
+	"balsa/raft"
+	"balsa/server/metadata"
+	"balsa/server/node/peer"
+)
+
+// upgradeInterval is the pause between two attempts to raise the levels, unless a node restarts before.
+const upgradeInterval = 30 * time.Second
+
+// Upgraded returns a channel that is closed when the cluster has all levels, or when this node has tried to
+// raise them as the controller.
+func (c *Controller) Upgraded() <-chan struct{} { return c.upgraded }
+
+// upgrade raises the feature levels while this node leads. It returns when the cluster has all, or ctx ends.
+func (c *Controller) upgrade(ctx context.Context) {
+	tried := func() { c.upgrading.Do(func() { close(c.upgraded) }) }
+	defer tried()
+	var asked map[raft.NodeID]cluster.Broker
+	var again <-chan time.Time
+	for c.WaitRegistered(ctx) == nil && ctx.Err() == nil {
+		img, imageChanged := c.Machine.Watch()
+		l, leaderChanged := c.Machine.WatchLeadership()
+		if len(img.MissingFloor()) == 0 && img.Remembers() {
+			return
+		}
+		if l.Leader == c.Broker.ID && l.Ready && !maps.EqualFunc(img.Brokers, asked, sameProcess) {
+			if err := c.raiseLevels(ctx, img); err != nil && ctx.Err() == nil {
+				c.Logger.Warn("could not raise the feature levels, trying again", "err", err)
+			}
+			asked, again = img.Brokers, time.After(upgradeInterval)
+			tried()
+		}
+		select {
+		case <-imageChanged:
+		case <-leaderChanged:
+			asked = nil
+		case <-again:
+			asked = nil
+		case <-ctx.Done():
+		}
+	}
+}
+
+// raiseLevels raises the cluster to the floor, and then to the level of this release if all nodes agree.
+func (c *Controller) raiseLevels(ctx context.Context, img *cluster.Image) error {
+	if missing := img.MissingFloor(); len(missing) > 0 {
+		if err := c.raiseFloor(ctx, missing); err != nil {
+			return err
+		}
+	}
+	processes, raised := c.askProcesses(ctx, img), false
+	err := c.change(ctx, func(img *cluster.Image) []cluster.Record {
+		records := c.Decider.Upgrade(img, processes)
+		raised = len(records) > 0
+		return records
+	})
+	if err == nil && raised {
+		c.Logger.Info("all nodes run this release, and the upgrade is final",
+			cluster.FeatureRelease, cluster.ReleaseLevel)
+	}
+	return err
+}
+
+func (c *Controller) raiseFloor(ctx context.Context, missing []cluster.FeatureSet) error {
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.Version = req.MaxVersion()
+	for _, f := range missing {
+		update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
+		update.Feature, update.MaxVersionLevel = f.Name, f.Level
+		update.UpgradeType = 1 // an upgrade
+		req.FeatureUpdates = append(req.FeatureUpdates, update)
+	}
+	answer, err := c.Do(ctx, req)
+	if resp, ok := answer.(*kmsg.UpdateFeaturesResponse); ok && err == nil {
+		err = kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return fmt.Errorf("raise to the levels of the last release: %w", err)
+	}
+	return nil
+}
+
+// askProcesses returns the answers of the brokers. One of an earlier release gives none.
+func (c *Controller) askProcesses(ctx context.Context, img *cluster.Image) map[raft.NodeID]cluster.Process {
+	var mu sync.Mutex // guards all
+	all := map[raft.NodeID]cluster.Process{c.Broker.ID: c.process()}
+	var asking sync.WaitGroup
+	for id := range img.Brokers {
+		if id == c.Broker.ID {
+			continue
+		}
+		asking.Go(func() {
+			if p, err := peer.Call(ctx, c.peers, id, ProcessService, peer.Empty{}); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				all[id] = cluster.Process(p)
+			}
+		})
+	}
+	asking.Wait()
+	return all
+}
+
+func (c *Controller) process() cluster.Process {
+	return cluster.Process{
+		Incarnation: c.Broker.Incarnation, HoldsUpgrade: c.Decider.Config.HoldUpgrade, Declared: c.Decider.Declared,
+	}
+}
+
+// ProcessService is the service that ServeProcess answers.
+const ProcessService peer.Service[peer.Empty, Process] = peer.Process
+
+// ServeProcess tells the controller about this process.
+func (c *Controller) ServeProcess(context.Context, raft.NodeID, peer.Empty) (Process, error) {
+	return Process(c.process()), nil
+}
+
+// Process is a cluster.Process as a message.
+type Process cluster.Process
+
+// Fields implements peer.Message.
+func (p *Process) Fields(f *peer.Fields) {
+	peer.ID(f, &p.Incarnation)
+	f.Bool(&p.HoldsUpgrade)
+	peer.Entries(f, (*map[string]string)(&p.Declared), func(key, value *string) {
+		f.Str(key)
+		f.Str(value)
+	})
+}

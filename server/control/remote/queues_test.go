@@ -1,0 +1,71 @@
+package remote
+
+import (
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"balsa/internal/throttle"
+	"balsa/server/coordinator"
+	"balsa/server/metadata"
+	"balsa/server/node/peer"
+	"balsa/server/node/peer/peertest"
+	"balsa/server/partition"
+)
+
+// A warning is logged if queues are not cleaned up for long, and repeated at intervals.
+func TestQueuesComplain(t *testing.T) {
+	var said strings.Builder
+	q := &Queues{Config: Config{Logger: slog.New(slog.NewTextHandler(&said, nil))}}
+	start := time.Now()
+	for seconds, want := range map[int]int{1: 0, 59: 0, 61: 1, 119: 1, 122: 2} {
+		q.warning = throttle.LogLine{}
+		said.Reset()
+		for s := range seconds + 1 {
+			q.complain(start.Add(time.Duration(s)*time.Second), errShards)
+		}
+		if got := strings.Count(said.String(), "cannot be deleted"); got != want {
+			t.Errorf("said %d times in %d s, want %d", got, seconds, want)
+		}
+	}
+}
+
+// A broker with older metadata may not know the topic or all its partitions, nor the groups that
+// need its records. So it must not answer, and all records stay. That also holds for a caller whose basis
+// names no version.
+func TestFloorsOfBrokersThatLag(t *testing.T) {
+	const node, other = 1, 2
+	at := func(version uint64) func() *cluster.Image {
+		image := cluster.NewImage()
+		image.Version = version
+		image.Brokers[other] = cluster.Broker{ID: other}
+		image.Topics[cluster.CoordinatorTopic] = &cluster.Topic{ID: cluster.CoordinatorTopic, Partitions: make([]cluster.Partition, 1)}
+		return func() *cluster.Image { return image }
+	}
+	floors := []coordinator.CommittedFloor{{Topic: cluster.TopicID{1}, Partition: 0, Offset: 5}}
+	for _, version := range []uint64{9, 10, 11} {
+		var network peertest.Network
+		there := &Queues{Config: Config{Image: at(version)}, committed: func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) {
+			return []int32{0}, floors
+		}}
+		state := peer.State{Version: func() uint64 { return version }}
+		peer.Handle(network.NodeWithState(other, state), floorsService, there.serve)
+		here := &Queues{
+			Config:    Config{Peers: network.NodeWithState(node, peer.State{}), Image: at(10)},
+			committed: func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) { return nil, nil },
+		}
+		got, err := here.floors(t.Context(), map[cluster.TopicID]struct{}{{1}: {}})
+		used, unused := cluster.TopicPartition{Topic: cluster.TopicID{1}}, cluster.TopicPartition{Topic: cluster.TopicID{2}}
+		if version < 10 {
+			if !errors.Is(err, errShards) || got.of(unused) != 0 {
+				t.Errorf("version %d: %v, %v", version, got, err)
+			}
+			continue
+		}
+		if err != nil || got.of(used) != 5 || got.of(unused) != partition.NothingNeeded {
+			t.Errorf("version %d: %v, %v", version, got, err)
+		}
+	}
+}

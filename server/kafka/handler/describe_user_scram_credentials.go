@@ -1,0 +1,14 @@
+package handler
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/server/metadata"
+)
+
+// describeUserSCRAMCredentials answers DescribeUserScramCredentials.
+func (b *Broker) describeUserSCRAMCredentials(_ context.Context, _ *Request, req *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
+	return cluster.DescribeSCRAM(b.Metadata.Image(), req)
+}

@@ -1,0 +1,139 @@
+package nodes
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"balsa/internal/wire"
+	"balsa/log"
+	"balsa/protocol/rules/nodestate"
+	"balsa/raft"
+	"balsa/server/node/peer"
+)
+
+// Stage tells how far a process has come.
+type Stage uint8
+
+// The stages.
+const (
+	Starting Stage = iota
+	Serving        // it lets clients in
+	Stopping
+)
+
+// Report is all that a node says about itself. Its maps and slices are replaced, never changed.
+type Report struct {
+	version
+
+	Stage    Stage
+	Services services
+	Disk     Disk
+	Hears    []heard // the other brokers that answer its heartbeats, sorted
+	Clock    int64   // its system clock when it sent the report, in ms since 1970; 0: it does not tell
+	// WrongClock says that the other nodes outvote its clock. Release 0.6 does not tell.
+	WrongClock bool
+
+	// Replicas can be long, so a Brief report leaves it out. Has names the last report with Replicas that
+	// the sender has got from the receiver.
+	Replicas Replicas
+	Brief    bool
+	Has      version
+}
+
+// version names a report.
+type version struct {
+	Process uint64 // raft.Host.Incarnation
+	Number  uint64 // grows with each change in this process, because reports can overtake each other
+}
+
+func (v *version) fields(f *peer.Fields) {
+	peer.Fixed64(f, &v.Process)
+	peer.Uint(f, &v.Number)
+}
+
+// heard is a process of a node.
+type heard struct {
+	node    raft.NodeID
+	process uint64 // 0: unknown
+}
+
+// Disk is a node's judgement of its own disk.
+type Disk struct {
+	Condition nodestate.Condition
+	// Slowest and Fastest are the times of its recent probes.
+	Slowest, Fastest time.Duration
+}
+
+// Replicas names the replicas of a node that do less than the other nodes assume.
+type Replicas struct {
+	// OutOfService were set aside, have stopped after a failure of their log, or have no vote yet.
+	OutOfService map[raft.GroupID]struct{}
+	// NotLed has the groups that the node has ceased to lead without a successor, with their latest epochs.
+	NotLed map[raft.GroupID]log.Epoch
+}
+
+// differs reports whether the other nodes must hear of a change. Times of probes and clocks change
+// constantly, and can wait for the next report.
+func (r *Report) differs(o *Report) bool {
+	return r.Stage != o.Stage || r.Services != o.Services || r.Disk.Condition != o.Disk.Condition ||
+		r.WrongClock != o.WrongClock ||
+		!maps.Equal(r.Replicas.OutOfService, o.Replicas.OutOfService) ||
+		!maps.Equal(r.Replicas.NotLed, o.Replicas.NotLed) || !slices.Equal(r.Hears, o.Hears)
+}
+
+// Fields implements peer.Message. A reader skips the bytes after the fields that it knows, so a later
+// release can append fields.
+func (r *Report) Fields(f *peer.Fields) {
+	const groupBytes, heardBytes = 17, 9 // at least
+	f.Version(1)
+	r.fields(f)
+	peer.Byte(f, &r.Stage)
+	peer.Uint(f, &r.Services[0])
+	peer.Uint(f, &r.Services[1])
+	f.Str((*string)(&r.Disk.Condition))
+	peer.Int(f, &r.Disk.Slowest)
+	peer.Int(f, &r.Disk.Fastest)
+	peer.List(f, &r.Hears, heardBytes, func(h *heard) {
+		peer.Int(f, &h.node)
+		peer.Fixed64(f, &h.process)
+	})
+	peer.Int(f, &r.Clock)
+	if f.Bool(&r.Brief); !r.Brief {
+		groupMap(f, &r.Replicas.OutOfService, groupBytes, func(*struct{}) {})
+		groupMap(f, &r.Replicas.NotLed, groupBytes+1, func(epoch *log.Epoch) { peer.Int(f, epoch) })
+	}
+	r.Has.fields(f)
+	if r.WrongClock || (*wire.Fields)(f).More() {
+		f.Bool(&r.WrongClock)
+	}
+	f.Rest(new([]byte))
+}
+
+// groupMap describes a map by group, each of whose entries has at least some bytes.
+func groupMap[V any](f *peer.Fields, m *map[raft.GroupID]V, least uint64, value func(*V)) {
+	wire.Map((*wire.Fields)(f), m, least, compareGroups, func(id *raft.GroupID, v *V) {
+		peer.ID(f, &id.Topic)
+		peer.Int(f, &id.Partition)
+		value(v)
+	})
+}
+
+func compareGroups(a, b raft.GroupID) int {
+	return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
+}
+
+// services is a set of the numbers in server/node/peer/services.go.
+type services [2]uint64
+
+// servicesOf ignores the highest bit of each number, which marks an envelope.
+func servicesOf(numbers []uint8) (s services) {
+	for _, n := range numbers {
+		s[n/64%2] |= 1 << (n % 64)
+	}
+	return s
+}
+
+func (s services) has(number uint8) bool { return s[number/64%2]&(1<<(number%64)) != 0 }

@@ -1,0 +1,84 @@
+package queuestate
+
+import (
+	"balsa/internal/wire"
+	"balsa/protocol/rules/routing"
+	"balsa/raft"
+	"balsa/server/metadata"
+	"balsa/server/node/peer"
+	"balsa/server/queue/flow"
+)
+
+const service peer.Service[request, answers] = peer.QueueStates
+
+// request has the questions for one leader.
+type request struct {
+	questions []question
+	use       bool // also tell how long each partition was idle
+	confirm   bool // a majority must confirm each leadership
+}
+
+// question asks for one group of a partition.
+type question struct {
+	cluster.TopicPartition
+
+	group    string
+	orOthers bool // if the partition lacks that group, tell all that it has
+}
+
+// answer is the answer to a question.
+type answer struct {
+	known     bool // otherwise no leader has answered, and the other fields have no meaning
+	stored    int64
+	published routing.Count
+	idle      flow.Idle
+	groups    []group
+
+	// The node that asks sets these.
+	leader raft.NodeID
+	Gaps05
+}
+
+type group struct {
+	name   string
+	length Length
+	counts flow.Counts
+}
+
+// answers has the order of the questions.
+type answers []answer
+
+// Fields implements peer.Message.
+func (r *request) Fields(f *peer.Fields) {
+	f.Version(1)
+	f.Bool(&r.use)
+	f.Bool(&r.confirm)
+	peer.List(f, &r.questions, 19, func(q *question) {
+		peer.ID(f, &q.Topic)
+		peer.Int(f, &q.Partition)
+		f.Str(&q.group)
+		f.Bool(&q.orOthers)
+	})
+}
+
+// Fields implements peer.Message.
+func (all *answers) Fields(f *peer.Fields) {
+	f.Version(1)
+	peer.List(f, (*[]answer)(all), 6, func(a *answer) {
+		f.Bool(&a.known)
+		peer.Int(f, &a.stored)
+		a.published.Fields((*wire.Fields)(f))
+		peer.Int(f, &a.idle.All)
+		peer.Int(f, &a.idle.Pollers)
+		peer.List(f, &a.groups, 17, func(g *group) {
+			f.Str(&g.name)
+			l := &g.length
+			for _, n := range []*int64{&l.Ready, &l.InFlight, &l.Delayed, &l.DeadLettering} {
+				peer.Int(f, n)
+			}
+			for k := range g.counts {
+				g.counts[k].Fields((*wire.Fields)(f))
+			}
+		})
+	})
+}
