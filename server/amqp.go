@@ -16,7 +16,7 @@ import (
 func (s *Server) openAMQP() error {
 	c, first := s.amqpConfig(), s.frontEnds.listeners[0]
 	if s.config.AMQPListen == "" {
-		s.frontEnds.amqp = amqpserver.New(c)
+		s.frontEnds.amqp = amqp.New(c)
 		return nil
 	}
 	login, err := s.newLogin(s.newAudit())
@@ -24,15 +24,15 @@ func (s *Server) openAMQP() error {
 		return err
 	}
 	c.Open = s.isOpen
-	c.Password = func(ctx context.Context, from access.Caller, name, password string) (amqpserver.Login, error) {
+	c.Password = func(ctx context.Context, from access.Caller, name, password string) (amqp.Login, error) {
 		lasts := s.passwordLasts(name)
 		user, err := login.check(ctx, from, name, password)
-		return amqpserver.Login{User: user, Lasts: lasts}, err
+		return amqp.Login{User: user, Lasts: lasts}, err
 	}
 	if !first.SASL() { // with SASL, a certificate alone is no login
 		c.Certificate = first.security.Principal
 	}
-	s.frontEnds.amqp = amqpserver.New(c)
+	s.frontEnds.amqp = amqp.New(c)
 	sockets, err := listen(s.platform, s.config.AMQPListen, s.logger)
 	if err != nil {
 		return fmt.Errorf("amqp-listen: %w", err)
@@ -45,13 +45,13 @@ func (s *Server) openAMQP() error {
 	return nil
 }
 
-func (s *Server) amqpConfig() amqpserver.Config {
-	clients := newPerCaller(func(caller access.Caller) *amqpserver.Client {
+func (s *Server) amqpConfig() amqp.Config {
+	clients := newPerCaller(func(caller access.Caller) *amqp.Client {
 		own := s.Client(caller)
 		caller.Routed = s.config.Authorize
-		return &amqpserver.Client{Send: own.Request, Queues: queue.New(own), Routed: queue.New(s.Client(caller))}
+		return &amqp.Client{Send: own.Request, Queues: queue.New(own), Routed: queue.New(s.Client(caller))}
 	})
-	return amqpserver.Config{
+	return amqp.Config{
 		Process:   routing.Process{Node: int32(s.node), Incarnation: s.controller.Broker.Incarnation},
 		Version:   func() string { return s.Version },
 		Machine:   s.machine,
@@ -64,7 +64,7 @@ func (s *Server) amqpConfig() amqpserver.Config {
 		States:    s.queueStates,
 		Push:      s.frontEnds.push,
 		Control:   s.control.Do,
-		Client:    func(c access.Caller) *amqpserver.Client { return clients.of(anyHost(c, s.config.Authorize)) },
+		Client:    func(c access.Caller) *amqp.Client { return clients.of(anyHost(c, s.config.Authorize)) },
 		Rights:    s.newRights(),
 		Owners:    s.guard.owners,
 		Audit:     s.guard.audit,

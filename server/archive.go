@@ -40,9 +40,9 @@ func (s *Server) runArchive(ctx context.Context) {
 	})
 }
 
-// raiseArchive switches cluster.FeatureArchive on. The controller first asks all brokers.
+// raiseArchive switches metadata.FeatureArchive on. The controller first asks all brokers.
 func (s *Server) raiseArchive(ctx context.Context) error {
-	req := parts.RaiseFeature(cluster.FeatureArchive, 1)
+	req := parts.RaiseFeature(metadata.FeatureArchive, 1)
 	answer, err := s.control.Do(ctx, req)
 	resp, ok := answer.(*kmsg.UpdateFeaturesResponse)
 	switch {

@@ -68,7 +68,7 @@ func TestDeclarationCompletesAnInterruptedOne(t *testing.T) {
 			Entry: &routing.Queue{Name: routing.Name{VHost: "/", Name: "jobs"}},
 		})
 		d.must(err)
-		partitions := []cluster.TopicPartition{d.partitionOf("jobs")}
+		partitions := []metadata.TopicPartition{d.partitionOf("jobs")}
 		d.must(s.remote.ShareStates.Initialize(t.Context(), "jobs", share.Epoch{}, partitions)[0])
 		d.connect(s).Do(&amqp.QueueDeclare{Queue: "jobs"})
 		d.wantListed("jobs")

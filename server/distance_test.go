@@ -157,8 +157,8 @@ func (d *distantCluster) connect(s *Server) *amqpclient.Conn {
 	return c
 }
 
-func (d *distantCluster) partitionOf(queue string) cluster.TopicPartition {
-	return cluster.TopicPartition{Topic: d.nodes[0].Image().TopicsByName[queue].ID}
+func (d *distantCluster) partitionOf(queue string) metadata.TopicPartition {
+	return metadata.TopicPartition{Topic: d.nodes[0].Image().TopicsByName[queue].ID}
 }
 
 func (d *distantCluster) leaderOf(queue string) *Server {

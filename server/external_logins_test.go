@@ -160,7 +160,7 @@ func TestSecretsEndWithTheLogin(t *testing.T) {
 	o.setPassword("mailer", "secret")
 	withPassword := o.login(scram.Auth{User: "ops", Pass: "secret"}.AsSha256Mechanism())
 	lasting := o.create(withPassword, false, "")
-	if key := o.create(withPassword, true, ""); key.ExpiryTimestamp != cluster.Never {
+	if key := o.create(withPassword, true, ""); key.ExpiryTimestamp != metadata.Never {
 		t.Errorf("the key of a login with a password ends at %d", key.ExpiryTimestamp)
 	}
 	clients := map[string]*kgo.Broker{"token": o.withToken("ops"), "certificate": o.withCertificate("ops")}
@@ -169,7 +169,7 @@ func TestSecretsEndWithTheLogin(t *testing.T) {
 		for _, made := range []*kmsg.CreateDelegationTokenResponse{key, token, o.create(client, false, "mailer")} {
 			o.wantEnd(kind, made)
 		}
-		if other := o.create(client, true, "mailer"); other.ExpiryTimestamp != cluster.Never {
+		if other := o.create(client, true, "mailer"); other.ExpiryTimestamp != metadata.Never {
 			t.Errorf("%s: the key for a service ends at %d", kind, other.ExpiryTimestamp)
 		}
 		described, err := kmsg.NewPtrDescribeDelegationTokenRequest().RequestWith(t.Context(), client)
@@ -186,9 +186,9 @@ func TestSecretsEndWithTheLogin(t *testing.T) {
 		User: lasting.TokenID, Pass: base64.StdEncoding.EncodeToString(lasting.HMAC), IsToken: true,
 	}.AsSha256Mechanism())
 	for kind, client := range clients {
-		before := string(o.server.Image().SCRAM["ops"][cluster.SCRAMSHA256].StoredKey)
+		before := string(o.server.Image().SCRAM["ops"][metadata.SCRAMSHA256].StoredKey)
 		err := membership.SetPassword(t.Context(), client, "ops", "mine")
-		if err == nil || string(o.server.Image().SCRAM["ops"][cluster.SCRAMSHA256].StoredKey) != before {
+		if err == nil || string(o.server.Image().SCRAM["ops"][metadata.SCRAMSHA256].StoredKey) != before {
 			t.Errorf("%s: sets its own password: %v", kind, err)
 		}
 		o.check(membership.SetPassword(t.Context(), client, "mailer", "other"))

@@ -32,7 +32,7 @@ type frontEnds struct {
 	admin       *httpserver.Server // for administrators, probes and Prometheus; nil: there is none
 
 	push         *push.Service
-	amqp         *amqpserver.Server
+	amqp         *amqp.Server
 	amqpListener *clientListener    // nil without config.AMQPListen
 	management   *httpserver.Server // nil without config.AMQPManagementListen
 

@@ -66,7 +66,7 @@ func (g *guard) run(ctx context.Context) {
 func (g *guard) allows(l routing.Link) bool { return g.owners.Allows(l) }
 
 // verdict returns the rights with which this broker acts for a share group on a topic.
-func (g *guard) verdict(image *cluster.Image, group, topic string) owner.Verdict {
+func (g *guard) verdict(image *metadata.Image, group, topic string) owner.Verdict {
 	if g.owners == nil {
 		return owner.Verdict{}
 	}
@@ -75,9 +75,9 @@ func (g *guard) verdict(image *cluster.Image, group, topic string) owner.Verdict
 
 // newAuthorizer returns a function that decides by the ACLs and the super users in the current image. The
 // function returns the same pointer until they change.
-func newAuthorizer(resolver *cluster.Resolver, image func() *cluster.Image) func() *acl.Authorizer {
+func newAuthorizer(resolver *metadata.Resolver, image func() *metadata.Image) func() *acl.Authorizer {
 	type current struct {
-		image *cluster.Image
+		image *metadata.Image
 		by    *acl.Authorizer
 	}
 	var latest atomic.Pointer[current]
@@ -103,7 +103,7 @@ func newAuthorizer(resolver *cluster.Resolver, image func() *cluster.Image) func
 }
 
 // scheduleBlocked returns the reason why a schedule may not send, or "" if it may.
-func (g *guard) scheduleBlocked(image *cluster.Image, queue, name string) string {
+func (g *guard) scheduleBlocked(image *metadata.Image, queue, name string) string {
 	if g.owners == nil {
 		return ""
 	}

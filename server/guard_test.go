@@ -11,11 +11,11 @@ import (
 )
 
 func TestAuthorizer(t *testing.T) {
-	img := cluster.NewImage()
-	image := func() *cluster.Image { return img }
+	img := metadata.NewImage()
+	image := func() *metadata.Image { return img }
 	c := config.Default()
 	c.Authorize, c.SuperUsers = true, []string{"User:admin"}
-	by := newAuthorizer(cluster.NewResolver(&c), image)
+	by := newAuthorizer(metadata.NewResolver(&c), image)
 	first := by()
 	changed := *img
 	changed.Version++

@@ -59,12 +59,12 @@ func (s *Server) connectionLimits() network.ConnectionLimits {
 		descriptors /= 2
 	}
 	limits := network.ConnectionLimits{
-		All:       min(number(cluster.ConfigMaxConnections, s.config.MaxConnections), descriptors),
-		PerIP:     number(cluster.ConfigMaxConnectionsPerIP, s.config.MaxConnectionsPerIP),
+		All:       min(number(metadata.ConfigMaxConnections, s.config.MaxConnections), descriptors),
+		PerIP:     number(metadata.ConfigMaxConnectionsPerIP, s.config.MaxConnectionsPerIP),
 		PerSecond: math.Inf(1),
 		Overrides: s.resolver.ConnectionOverrides(image),
 	}
-	if rate := number(cluster.ConfigMaxConnectionRate, math.MaxInt32); rate < math.MaxInt32 {
+	if rate := number(metadata.ConfigMaxConnectionRate, math.MaxInt32); rate < math.MaxInt32 {
 		limits.PerSecond = float64(rate)
 	}
 	return limits

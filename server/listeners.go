@@ -165,14 +165,14 @@ func (s *Server) accept(l *clientListener) {
 
 // endpoint returns the address of the listener that clients are told. If its port is 0, it has the
 // port that the system chose.
-func (l *clientListener) endpoint() (cluster.Endpoint, error) {
+func (l *clientListener) endpoint() (metadata.Endpoint, error) {
 	host, port, err := net.SplitHostPort(l.Advertise)
 	if err != nil {
-		return cluster.Endpoint{}, fmt.Errorf("advertised address: %w", err)
+		return metadata.Endpoint{}, fmt.Errorf("advertised address: %w", err)
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
-		return cluster.Endpoint{}, fmt.Errorf("advertised address: port %q: %w", port, err)
+		return metadata.Endpoint{}, fmt.Errorf("advertised address: port %q: %w", port, err)
 	}
 	if n == 0 {
 		if a, ok := l.sockets[0].Addr().(*net.TCPAddr); ok {
@@ -182,14 +182,14 @@ func (l *clientListener) endpoint() (cluster.Endpoint, error) {
 	if host == "" {
 		host = "localhost"
 	}
-	protocols := []cluster.SecurityProtocol{cluster.Plaintext, cluster.SSL, cluster.SASLPlaintext, cluster.SASLSSL}
-	i := slices.IndexFunc(protocols, func(p cluster.SecurityProtocol) bool { return p.String() == l.Protocol })
-	return cluster.Endpoint{Name: l.Name, Host: host, Port: int32(n), Protocol: protocols[i]}, nil
+	protocols := []metadata.SecurityProtocol{metadata.Plaintext, metadata.SSL, metadata.SASLPlaintext, metadata.SASLSSL}
+	i := slices.IndexFunc(protocols, func(p metadata.SecurityProtocol) bool { return p.String() == l.Protocol })
+	return metadata.Endpoint{Name: l.Name, Host: host, Port: int32(n), Protocol: protocols[i]}, nil
 }
 
 // endpoints returns the addresses of all listeners, in their order.
-func (s *Server) endpoints() ([]cluster.Endpoint, error) {
-	endpoints := make([]cluster.Endpoint, 0, len(s.frontEnds.listeners))
+func (s *Server) endpoints() ([]metadata.Endpoint, error) {
+	endpoints := make([]metadata.Endpoint, 0, len(s.frontEnds.listeners))
 	for _, l := range s.frontEnds.listeners {
 		e, err := l.endpoint()
 		if err != nil {

@@ -32,7 +32,7 @@ func fitToMemory(c *config.Config, limit int64, logger *slog.Logger) {
 	c.QueuedMaxBytes = fit("queued-max-bytes", c.QueuedMaxBytes, defaults.QueuedMaxBytes,
 		max(memory.Requests.Of(limit), int64(c.MaxRequestBytes)))
 	c.CleanerBuffer = fit("log-cleaner-dedupe-buffer", c.CleanerBuffer, defaults.CleanerBuffer,
-		max(memory.Compaction.Of(limit), int64(c.CleanerThreads)*cluster.MinCleanerBuffer))
+		max(memory.Compaction.Of(limit), int64(c.CleanerThreads)*metadata.MinCleanerBuffer))
 	if len(fitted) > 0 {
 		logger.Info("fitted the buffers to this node's memory", append(fitted, "memory", human.Bytes(limit))...)
 	}

@@ -67,7 +67,7 @@ func (s *Server) openController() error {
 		return fmt.Errorf("seed the placement: %w", err)
 	}
 	random := randv2.New(randv2.NewPCG(seed.Uint64(), uint64(s.node)))
-	decider := cluster.NewDecider(&s.config, s.nodes.Hears, random)
+	decider := metadata.NewDecider(&s.config, s.nodes.Hears, random)
 	decider.MaxReplicas = memory.MaxReplicas(memory.Limit()) // assumes that all nodes have as much memory as this one
 	decider.Bounds = s.bounds
 	maps.Copy(decider.Declared, s.protections.Declared)
@@ -93,20 +93,20 @@ func (s *Server) openController() error {
 }
 
 // registration returns the description with which this broker registers.
-func (s *Server) registration() (cluster.Broker, error) {
+func (s *Server) registration() (metadata.Broker, error) {
 	endpoints, err := s.endpoints()
 	if err != nil {
-		return cluster.Broker{}, err
+		return metadata.Broker{}, err
 	}
 	first := endpoints[0]
-	b := cluster.Broker{
+	b := metadata.Broker{
 		ID: s.node, Host: first.Host, Port: first.Port, PeerAddress: s.config.PeerAddress(), Rack: s.config.Rack,
 	}
-	if len(endpoints) > 1 || first.Name != cluster.ClientListener { // that one alone needs no security.version
+	if len(endpoints) > 1 || first.Name != metadata.ClientListener { // that one alone needs no security.version
 		b.Endpoints = endpoints
 	}
 	if _, err := rand.Read(b.Incarnation[:]); err != nil {
-		return cluster.Broker{}, fmt.Errorf("create an incarnation id: %w", err)
+		return metadata.Broker{}, fmt.Errorf("create an incarnation id: %w", err)
 	}
 	return b, nil
 }

@@ -18,7 +18,7 @@ func (s *Server) openPush(memory *delivery.Memory) {
 		Refuses:     s.host.Refuses,
 		Memory:      memory,
 		Guard:       s.frontEnds.requests,
-		Engine: func(at cluster.TopicPartition) (*delivery.Engine, error) {
+		Engine: func(at metadata.TopicPartition) (*delivery.Engine, error) {
 			p, err := s.manager.Get(at.Topic, at.Partition)
 			if err != nil {
 				return nil, err

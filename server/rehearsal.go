@@ -24,7 +24,7 @@ type Rehearsal struct{ stage stage }
 // NewRehearsal returns a Rehearsal for a server with this configuration.
 func NewRehearsal(c config.Config) *Rehearsal {
 	always := func(raft.NodeID) bool { return true }
-	decider := cluster.NewDecider(&c, always, rand.New(rand.NewPCG(0, 0))) //nolint:gosec // nothing that it places is created
+	decider := metadata.NewDecider(&c, always, rand.New(rand.NewPCG(0, 0))) //nolint:gosec // nothing that it places is created
 	_, err := os.Stat(filepath.Join(c.DataDir, membership.MetadataDir))
 	if c.Join != "" || len(c.Peers) == 0 && c.HasPeers() || !errors.Is(err, os.ErrNotExist) {
 		// The cluster may have more brokers than the configuration names.
@@ -32,7 +32,7 @@ func NewRehearsal(c config.Config) *Rehearsal {
 			decider.Brokers = append(decider.Brokers, id)
 		}
 	}
-	return &Rehearsal{stage{decider, cluster.NewResolver(&c)}}
+	return &Rehearsal{stage{decider, metadata.NewResolver(&c)}}
 }
 
 // maxRehearsedBrokers is more than the replicas that a partition has in practice.
@@ -50,17 +50,17 @@ func (r *Rehearsal) Queue(spec queue.Spec) error {
 
 // stage answers requests from the metadata of a cluster without topics, and changes nothing.
 type stage struct {
-	decider  *cluster.Decider
-	resolver *cluster.Resolver
+	decider  *metadata.Decider
+	resolver *metadata.Resolver
 }
 
 // Request implements kmsg.Requestor.
 func (s stage) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	req.SetVersion(req.MaxVersion())
 	if describe, ok := req.(*kmsg.DescribeConfigsRequest); ok {
-		return s.resolver.DescribeConfigs(cluster.NewImage(), describe), nil
+		return s.resolver.DescribeConfigs(metadata.NewImage(), describe), nil
 	}
-	decision, err := s.decider.Decide(cluster.NewImage(), req)
+	decision, err := s.decider.Decide(metadata.NewImage(), req)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
 	}

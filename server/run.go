@@ -254,17 +254,19 @@ func isClosed(c <-chan struct{}) bool {
 
 // followMetadata applies each new version of the metadata to this node's replicas.
 func (s *Server) followMetadata(ctx context.Context) {
-	before := cluster.NewImage()
+	before := metadata.NewImage()
 	for {
 		image, changed := s.machine.Watch()
 		for _, b := range image.Brokers {
 			s.host.Connect(b.ID)
 		}
-		if rate, err := strconv.ParseInt(s.resolver.BrokerValue(image, cluster.ConfigThrottledRate), 10, 64); err == nil {
+		if rate, err := strconv.ParseInt(
+			s.resolver.BrokerValue(image, metadata.ConfigThrottledRate), 10, 64,
+		); err == nil {
 			s.host.ThrottleLearners(rate)
 		}
 		s.manager.Sync(image)
-		s.leaders.Forget(cluster.ChangedTopics(before, image))
+		s.leaders.Forget(metadata.ChangedTopics(before, image))
 		before = image
 		s.coordinator.TopicsDeleted()
 		select {

@@ -13,7 +13,7 @@ func (s *Server) newScheduler() *scheduler.Scheduler {
 		Node:     s.node,
 		Watch:    s.machine.Watch,
 		Resolver: s.resolver,
-		Replica: func(at cluster.TopicPartition) scheduler.Replica {
+		Replica: func(at metadata.TopicPartition) scheduler.Replica {
 			if p, err := s.manager.Get(at.Topic, at.Partition); err == nil {
 				return p
 			}

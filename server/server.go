@@ -59,8 +59,8 @@ type Server struct {
 
 	// The cluster.
 	host        *raft.Host
-	machine     *cluster.Machine
-	resolver    *cluster.Resolver
+	machine     *metadata.Machine
+	resolver    *metadata.Resolver
 	metadata    *raft.Metadata
 	nodes       *nodes.Table
 	transport   *nodes.Transport
@@ -115,7 +115,7 @@ func New(c config.Config, logger *slog.Logger) (*Server, error) {
 
 // NewOn is New with another disk and network than those of the operating system.
 func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, error) {
-	if err := errors.Join(c.Validate(), cluster.CheckTopicDefaults(c.TopicDefaults)); err != nil {
+	if err := errors.Join(c.Validate(), metadata.CheckTopicDefaults(c.TopicDefaults)); err != nil {
 		return nil, err
 	}
 	if err := checkCoordinatorConfig(&c); err != nil { // before a first start stores the cluster's founders
@@ -149,8 +149,8 @@ func NewOn(p platform.Platform, c config.Config, logger *slog.Logger) (*Server, 
 		node:        raft.NodeID(c.NodeID),
 		security:    security,
 		protections: protections,
-		machine:     cluster.NewMachine(),
-		resolver:    cluster.NewResolver(&c),
+		machine:     metadata.NewMachine(),
+		resolver:    metadata.NewResolver(&c),
 		guard:       guard{logins: sessions.NewLogins()},
 		stage:       stages{hasAdmin: make(chan struct{}), hasInitial: make(chan struct{}), ready: make(chan struct{})},
 	}
@@ -187,10 +187,10 @@ func (s *Server) Client(caller access.Caller) *gateway.Client {
 }
 
 // Image returns the cluster's metadata.
-func (s *Server) Image() *cluster.Image { return s.machine.Image() }
+func (s *Server) Image() *metadata.Image { return s.machine.Image() }
 
 // Leader returns the leader of a partition as far as this broker knows.
-func (s *Server) Leader(topic cluster.TopicID, p int32) raft.Leadership {
+func (s *Server) Leader(topic metadata.TopicID, p int32) raft.Leadership {
 	return s.leaders.Leader(topic, p)
 }
 
@@ -198,12 +198,12 @@ func (s *Server) Leader(topic cluster.TopicID, p int32) raft.Leadership {
 func (s *Server) Alive(node raft.NodeID) bool { return s.nodes.Alive(node) }
 
 // InService reports whether a broker answers and its replica of a partition is in service.
-func (s *Server) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool {
+func (s *Server) InService(node raft.NodeID, topic metadata.TopicID, p int32) bool {
 	return s.leaders.InService(node, topic, p)
 }
 
 // InSync reports whether a replica is in service and has nearly all records of its leader.
-func (s *Server) InSync(node raft.NodeID, topic cluster.TopicID, p int32) bool {
+func (s *Server) InSync(node raft.NodeID, topic metadata.TopicID, p int32) bool {
 	return s.leaders.InSync(node, topic, p)
 }
 

@@ -28,14 +28,14 @@ func WithProtections(p platform.Platform, c config.Config) (config.Config, error
 
 // Remembers reports whether leaving out the setting with this name differs from setting its default.
 func Remembers(name string) bool {
-	return cluster.IsClusterSetting(name) || protection.Is(name) || protection.IsTLS(name)
+	return metadata.IsClusterSetting(name) || protection.Is(name) || protection.IsTLS(name)
 }
 
 // IsProtection reports whether the setting with this name protects a node, as secure does.
 func IsProtection(name string) bool { return protection.Is(name) }
 
 // joinsWith reports whether this node can join a cluster with these settings as it runs. Otherwise it ends Run.
-func (s *Server) joinsWith(ofCluster cluster.Settings) bool {
+func (s *Server) joinsWith(ofCluster metadata.Settings) bool {
 	err := s.protections.Join(ofCluster)
 	if err != nil {
 		select {
@@ -66,7 +66,7 @@ func (s *Server) followSettings(ctx context.Context) error {
 	var inherited []any
 	ofCluster := image.Settings[raft.NoNode]
 	for _, key := range slices.Sorted(maps.Keys(ofCluster)) {
-		if _, declared := image.Settings[s.node][key]; !declared && !cluster.IsDefault(key, ofCluster[key]) {
+		if _, declared := image.Settings[s.node][key]; !declared && !metadata.IsDefault(key, ofCluster[key]) {
 			inherited = append(inherited, key, ofCluster[key])
 		}
 	}

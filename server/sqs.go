@@ -22,17 +22,17 @@ func (s *Server) openSQS() error {
 		return fmt.Errorf("sqs-listen: %w", err)
 	}
 	s.logAccess("sqs-listen", s.config.SQSListen, sockets)
-	bridge := s.newSQSBridge()
+	broker := s.newSQSBridge()
 	callers := newPerCaller(func(caller access.Caller) sqs.Queues {
-		return bridge.Queues(caller, queue.New(s.Client(caller)))
+		return broker.Queues(caller, queue.New(s.Client(caller)))
 	})
 	c := sqs.Config{
 		Queues:        func(caller access.Caller) sqs.Queues { return callers.of(anyHost(caller, s.config.Authorize)) },
-		Topic:         bridge.Topic,
-		Length:        bridge.Length,
-		Receiving:     bridge.Receiving,
+		Topic:         broker.Topic,
+		Length:        broker.Length,
+		Receiving:     broker.Receiving,
 		Isolation:     s.contact,
-		Forward:       sqsbridge.Forward(s.peers, s.nodes, s.frontEnds.anonymous.AdmitsRequest),
+		Forward:       bridge.Forward(s.peers, s.nodes, s.frontEnds.anonymous.AdmitsRequest),
 		Strangers:     s.newAudit(),
 		DiskEncrypted: s.config.SQSDiskEncrypted,
 		Limits:        sqs.DefaultLimits(),
@@ -41,15 +41,15 @@ func (s *Server) openSQS() error {
 		Logger:        s.logger,
 	}
 	c.Limits.Waiting = int(s.bounds.Limit(bounds.WaitingCalls))
-	c.Open, c.Key, c.Lasts = s.isOpenRequest, bridge.Key, s.guard.logins.Token
+	c.Open, c.Key, c.Lasts = s.isOpenRequest, broker.Key, s.guard.logins.Token
 	if s.config.HasLogins() {
 		c.MaxConnections = s.maxConnections
 	}
 	if s.guard.authorizer != nil {
-		c.MayDescribe = bridge.MayDescribe
+		c.MayDescribe = broker.MayDescribe
 	}
 	s.frontEnds.sqsHandler = sqs.New(c)
-	sqsbridge.ServeForwarded(s.peers, s.nodes, s.trustsPeers(), s.frontEnds.sqsHandler)
+	bridge.ServeForwarded(s.peers, s.nodes, s.trustsPeers(), s.frontEnds.sqsHandler)
 	s.frontEnds.sqs = sqs.NewServer(sqs.ServerConfig{
 		Handler: s.frontEnds.sqsHandler,
 		Sockets: sockets,
@@ -65,8 +65,8 @@ func (s *Server) openSQS() error {
 	return nil
 }
 
-func (s *Server) newSQSBridge() *sqsbridge.Bridge {
-	return sqsbridge.New(sqsbridge.Config{
+func (s *Server) newSQSBridge() *bridge.Bridge {
+	return bridge.New(bridge.Config{
 		Machine: s.machine, Resolver: s.resolver, Confirm: s.contact.Confirm, States: s.queueStates,
 		History: s.lastHour, Rights: s.newRights(), Audit: s.guard.audit,
 	})

@@ -191,7 +191,7 @@ func addressesOf(srv *server.Server, cfg *config.Config) []string {
 
 // otherAddresses returns the addresses of a listener at the other brokers. A broker that names no
 // listeners has only one, which counts as the first.
-func otherAddresses(image *cluster.Image, listener string, first bool, own string) []string {
+func otherAddresses(image *metadata.Image, listener string, first bool, own string) []string {
 	var addresses []string
 	add := func(host string, port int32) {
 		if address := net.JoinHostPort(host, strconv.Itoa(int(port))); address != own {

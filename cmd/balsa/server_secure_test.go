@@ -155,10 +155,18 @@ func TestFirstUserConnectsWithTLS(t *testing.T) {
 	if l := loginListener(&cfg); l.Name != config.SASLSSL {
 		t.Errorf("connects to %s", l)
 	}
-	image := cluster.NewImage()
-	image.Brokers = map[raft.NodeID]cluster.Broker{
-		1: {Endpoints: []cluster.Endpoint{{Name: "PLAINTEXT", Host: "a", Port: 1}, {Name: "SASL_SSL", Host: "a", Port: 3}}},
-		2: {Endpoints: []cluster.Endpoint{{Name: "PLAINTEXT", Host: "b", Port: 1}, {Name: "SASL_SSL", Host: "b", Port: 3}}},
+	image := metadata.NewImage()
+	image.Brokers = map[raft.NodeID]metadata.Broker{
+		1: {
+			Endpoints: []metadata.Endpoint{
+				{Name: "PLAINTEXT", Host: "a", Port: 1}, {Name: "SASL_SSL", Host: "a", Port: 3},
+			},
+		},
+		2: {
+			Endpoints: []metadata.Endpoint{
+				{Name: "PLAINTEXT", Host: "b", Port: 1}, {Name: "SASL_SSL", Host: "b", Port: 3},
+			},
+		},
 		3: {Host: "c", Port: 1}, // not restarted yet
 	}
 	if got := otherAddresses(image, config.SASLSSL, false, "a:3"); !slices.Equal(got, []string{"b:3"}) {

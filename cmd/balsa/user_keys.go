@@ -52,7 +52,7 @@ type accessKey struct {
 
 // keyEnd returns the end of an access key with this expiry timestamp; zero if it has none.
 func keyEnd(millis int64) time.Time {
-	if millis == cluster.Never {
+	if millis == metadata.Never {
 		return time.Time{}
 	}
 	return time.UnixMilli(millis).UTC()
@@ -127,10 +127,10 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 		return accessKey{}, fmt.Errorf("create an access key: %w", err)
 	case errors.Is(err, kerr.PolicyViolation):
 		return accessKey{}, cli.Failf("`balsa user delete-key` deletes those that nobody uses",
-			"user %s has %d access keys, and may have no more", owner, cluster.MaxAccessKeys)
+			"user %s has %d access keys, and may have no more", owner, metadata.MaxAccessKeys)
 	case err != nil:
 		return accessKey{}, fmt.Errorf("create an access key: %w", err)
-	case resp.MaxTimestamp != cluster.Never: // an ordinary delegation token, which ends
+	case resp.MaxTimestamp != metadata.Never: // an ordinary delegation token, which ends
 		_ = expireToken(ctx, client, resp.HMAC)
 		return accessKey{}, cli.Failf("upgrade all nodes to this release of balsa",
 			"these brokers give out no access keys")
@@ -210,7 +210,8 @@ func (c *userListKeysCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	keys := []accessKey{}
 	for _, token := range resp.TokenDetails {
-		if token.MaxTimestamp == cluster.Never && (len(c.Names) == 0 || slices.Contains(c.Names, token.PrincipalName)) {
+		if token.MaxTimestamp == metadata.Never &&
+			(len(c.Names) == 0 || slices.Contains(c.Names, token.PrincipalName)) {
 			keys = append(keys, accessKey{
 				ID: token.TokenID, User: token.PrincipalName,
 				Created: time.UnixMilli(token.IssueTimestamp).UTC(), Expires: keyEnd(token.ExpiryTimestamp),

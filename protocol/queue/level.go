@@ -13,7 +13,7 @@ import (
 	"balsa/protocol/kafkaerr"
 )
 
-// The feature of a cluster whose brokers know long delays and Cancel: cluster.JobsLevel.
+// The feature of a cluster whose brokers know long delays and Cancel: metadata.JobsLevel.
 const (
 	queueFeature = "queue.version"
 	jobsLevel    = 3

@@ -226,7 +226,7 @@ const (
 
 	// ByRegistry says that the schema registry asks for its own topic. It has no value.
 	ByRegistry = 10110 // CreateTopicsRequest.Topics
-	// Settings are the cluster.Settings that a node declares.
+	// Settings are the metadata.Settings that a node declares.
 	Settings = 10110 // BrokerRegistrationRequest
 	// DefaultReplicas has no value in a request. In the response it is the default replication factor, for
 	// each topic that follows it: int64.

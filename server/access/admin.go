@@ -23,7 +23,7 @@ func CreateTopics(r *Rights, request kmsg.Request) Verdict {
 	everywhere := r.MayCluster(kmsg.ACLOperationCreate)
 	refused := takeOut(&req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool {
 		privileged := slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool {
-			return c.Name == cluster.ConfigRestore || mirroring.IsConfig(c.Name)
+			return c.Name == metadata.ConfigRestore || mirroring.IsConfig(c.Name)
 		})
 		return (everywhere || r.needTopic(kmsg.ACLOperationCreate, t.Topic)) &&
 			(!privileged || r.NeedCluster(kmsg.ACLOperationAlter))
@@ -36,7 +36,7 @@ func CreateTopics(r *Rights, request kmsg.Request) Verdict {
 		}
 		for _, t := range refused {
 			err := kerr.TopicAuthorizationFailed
-			if t.Topic == cluster.MetadataTopic || times[t.Topic] > 1 {
+			if t.Topic == metadata.MetadataTopic || times[t.Topic] > 1 {
 				err = kerr.InvalidRequest // Kafka checks this before the rights
 			}
 			if times[t.Topic] == 0 {

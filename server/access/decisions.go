@@ -52,7 +52,7 @@ type subject struct {
 // Rights returns the rights of a caller. by must be a new pointer if its rules have changed, and
 // otherwise the same pointer, because the cache forgets its decisions when the pointer changes. img
 // has the topics of the cluster.
-func (c *Cache) Rights(caller Caller, by *acl.Authorizer, img *cluster.Image) *Rights {
+func (c *Cache) Rights(caller Caller, by *acl.Authorizer, img *metadata.Image) *Rights {
 	current := c.current.Load()
 	if current == nil || current.by != by {
 		current = &callers{by: by, known: make(map[origin]*decisions)}

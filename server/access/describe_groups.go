@@ -127,7 +127,7 @@ func StreamsGroupHeartbeat(r *Rights, request kmsg.Request) Verdict {
 	allowed := true
 	for _, s := range req.Topology.Subtopologies {
 		topics := topicsOf(s.SourceTopics, s.RepartitionSinkTopics, s.RepartitionSourceTopics, s.StateChangelogTopics)
-		if slices.ContainsFunc(topics, func(t string) bool { return cluster.ValidateTopicName(t) != nil }) {
+		if slices.ContainsFunc(topics, func(t string) bool { return metadata.ValidateTopicName(t) != nil }) {
 			return Verdict{} // the handler refuses it
 		}
 		allowed = r.needTopics(kmsg.ACLOperationDescribe, topics) && allowed

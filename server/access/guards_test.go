@@ -42,9 +42,11 @@ func alice(t *testing.T, rules ...string) *Rights {
 			Principal: "User:alice", Host: acl.Wildcard, Operation: operation, Allow: true,
 		})
 	}
-	img := cluster.NewImage()
+	img := metadata.NewImage()
 	for i, name := range []string{"t", "secret"} {
-		topic := &cluster.Topic{ID: cluster.TopicID{byte(i + 10)}, Name: name, Partitions: make([]cluster.Partition, 2)}
+		topic := &metadata.Topic{
+			ID: metadata.TopicID{byte(i + 10)}, Name: name, Partitions: make([]metadata.Partition, 2),
+		}
 		img.Topics[topic.ID], img.TopicsByName[name] = topic, topic
 	}
 	return new(Cache).Rights(Caller{Principal: acl.User("alice"), Host: "/127.0.0.1"}, &acl.Authorizer{Bindings: set}, img)
@@ -339,7 +341,7 @@ func TestRefusalsAreNoted(t *testing.T) {
 func TestCache(t *testing.T) {
 	var cache Cache
 	bob := Caller{Principal: acl.User("bob")}
-	img := cluster.NewImage()
+	img := metadata.NewImage()
 	closed, open := &acl.Authorizer{Bindings: new(acl.Set)}, &acl.Authorizer{Bindings: new(acl.Set), AllowIfNone: true}
 	for range 2 {
 		if cache.Rights(bob, closed, img).May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "t") {
@@ -375,7 +377,7 @@ func BenchmarkThousandTopics(b *testing.B) {
 		})
 	}
 	var cache Cache
-	by, img := &acl.Authorizer{Bindings: set}, cluster.NewImage()
+	by, img := &acl.Authorizer{Bindings: set}, metadata.NewImage()
 	b.ReportAllocs()
 	for b.Loop() {
 		r := cache.Rights(Caller{Principal: acl.User("alice"), Host: "/127.0.0.1"}, by, img)

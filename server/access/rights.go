@@ -48,7 +48,7 @@ type Rights struct {
 	host    string          // without Kafka's slash
 	by      *acl.Authorizer // nil: authorisation is off, and everything is allowed
 	known   *decisions      // of earlier requests; may be nil
-	image   *cluster.Image  // the topics; may be nil
+	image   *metadata.Image  // the topics; may be nil
 	refused []Refusal
 }
 

@@ -57,7 +57,7 @@ func DescribeDelegationToken(r *Rights, _ kmsg.Request) Verdict {
 			mine := owner == me || slices.ContainsFunc(t.Renewers, func(p kmsg.DescribeDelegationTokenResponseTokenDetailRenewer) bool {
 				return acl.Principal{Type: p.PrincipalType, Name: p.PrincipalName} == me
 			})
-			keys := t.MaxTimestamp == cluster.Never && r.MayCluster(kmsg.ACLOperationDescribe)
+			keys := t.MaxTimestamp == metadata.Never && r.MayCluster(kmsg.ACLOperationDescribe)
 			return !mine && !keys && !r.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeDelegationToken, t.TokenID) &&
 				!r.May(kmsg.ACLOperationDescribeTokens, kmsg.ACLResourceTypeUser, owner.String())
 		})

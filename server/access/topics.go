@@ -101,7 +101,7 @@ func DescribeProducers(r *Rights, request kmsg.Request) Verdict {
 	req := request.(*kmsg.DescribeProducersRequest)
 	refused := takeOut(&req.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool {
 		// The handler refuses a name that is not valid.
-		return cluster.ValidateTopicName(t.Topic) != nil || r.needTopic(kmsg.ACLOperationRead, t.Topic)
+		return metadata.ValidateTopicName(t.Topic) != nil || r.needTopic(kmsg.ACLOperationRead, t.Topic)
 	})
 	return refusePart(refused, kerr.TopicAuthorizationFailed)
 }

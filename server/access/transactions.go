@@ -94,7 +94,7 @@ func AddPartitionsToTxn(r *Rights, request kmsg.Request) Verdict {
 	allowed := make(map[string]bool, len(req.Topics))
 	all := true
 	for _, t := range req.Topics {
-		allowed[t.Topic] = t.Topic != cluster.OffsetsTopic && r.needTopic(kmsg.ACLOperationWrite, t.Topic)
+		allowed[t.Topic] = t.Topic != metadata.OffsetsTopic && r.needTopic(kmsg.ACLOperationWrite, t.Topic)
 		all = all && allowed[t.Topic]
 	}
 	if all {

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"time"
@@ -17,10 +17,10 @@ const pollPause = 5 * time.Second
 // its leaders know of no worker of another protocol. Otherwise it expires later: see expires.go.
 func (s *Server) sparePolledQueues(ops []routing.Operation) {
 	image := s.Machine.Image()
-	if image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel {
+	if image.Feature(metadata.FeatureQueue) < queueing.SourcesLevel {
 		return
 	}
-	var topics []*cluster.Topic
+	var topics []*metadata.Topic
 	removals := map[string][]*routing.Operation{}
 	for i, op := range ops {
 		c, isConsumer := op.Entry.(*routing.Consumer)
@@ -45,7 +45,7 @@ func (s *Server) sparePolledQueues(ops []routing.Operation) {
 }
 
 // spares says whether an auto-delete queue outlasts the removal of a consumer.
-func spares(removal routing.Verb, t *cluster.Topic, state queuestate.Queue) bool {
+func spares(removal routing.Verb, t *metadata.Topic, state queuestate.Queue) bool {
 	if state.Known {
 		return state.Idle.Pollers < pollPause
 	}

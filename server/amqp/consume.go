@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"cmp"
@@ -102,7 +102,7 @@ func (c *consumer) readArguments(arguments amqp.Table) (err *amqp.Error) {
 	image := c.channel.server.Machine.Image()
 	if q := image.Routing.Queue(c.queue.Topic()); q.SingleActive() {
 		// Below that level, a leader may let the new consumer begin while the earlier one holds messages.
-		if !q.Quorum() || image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel {
+		if !q.Quorum() || image.Feature(metadata.FeatureQueue) < queueing.SourcesLevel {
 			c.priority = 0
 		}
 		c.entry.Rank = routing.AskRank(c.priority)
@@ -211,7 +211,7 @@ func (ch *channel) cancel(tag string) {
 
 // follow brings a consumer up to date with the metadata. wasAway says that the cluster may have taken
 // this node for dead. The caller holds conn.mu.
-func (c *consumer) follow(image *cluster.Image, wasAway bool) {
+func (c *consumer) follow(image *metadata.Image, wasAway bool) {
 	ch := c.channel
 	if c.stopped {
 		return

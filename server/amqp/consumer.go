@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"time"
@@ -81,7 +81,7 @@ func (c *consumer) Failed(from *push.Session, err error) {
 }
 
 // start begins to read the partitions that an image adds. The caller holds conn.mu.
-func (c *consumer) start(image *cluster.Image) *amqp.Error {
+func (c *consumer) start(image *metadata.Image) *amqp.Error {
 	if c.stream != nil {
 		return c.stream.open(image)
 	}

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -1,4 +1,4 @@
-// Package amqpserver serves clients of RabbitMQ over AMQP 0-9-1. docs/internals/adr/0036-amqp.md has the
+// Package amqp serves clients of RabbitMQ over AMQP 0-9-1. docs/internals/adr/0036-amqp.md has the
 // reasons for its design.
 //
 // It stores nothing. Package routing has the rules for exchanges and declarations. Publishes and
@@ -25,4 +25,4 @@
 //
 // conn.mu guards the state of a connection and of all its channels, so delivery tags have the order
 // of their frames. It also guards their push.Sessions. Server.mu and batcher.mu may be taken after it.
-package amqpserver
+package amqp

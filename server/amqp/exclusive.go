@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"balsa/protocol/amqp"
@@ -53,7 +53,7 @@ func (c *consumer) stored(err *amqp.Error) {
 }
 
 // isAhead says whether a consumer may receive although an image lacks its entry. The caller holds conn.mu.
-func (c *consumer) isAhead(image *cluster.Image) bool {
+func (c *consumer) isAhead(image *metadata.Image) bool {
 	conn := c.channel.conn
 	if len(conn.storing) == 0 {
 		return false

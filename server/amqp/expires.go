@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"context"
@@ -33,7 +33,7 @@ const (
 // expiry has the controller's times. Safe for concurrent use.
 type expiry struct {
 	mu     sync.Mutex           // guards the fields below
-	image  *cluster.Image       // nil: this node is not the controller
+	image  *metadata.Image       // nil: this node is not the controller
 	queues map[string]*expiring // by topic; the image's queues that can expire
 	ran    time.Time            // when a round last ran
 }
@@ -41,7 +41,7 @@ type expiry struct {
 // expiring is a queue that can expire.
 type expiring struct {
 	entry   *routing.Queue
-	topic   cluster.TopicID
+	topic   metadata.TopicID
 	since   time.Time     // it may have been used until then
 	deleted chan struct{} // closed when the deletion has ended; nil: none is under way
 }
@@ -91,7 +91,7 @@ func (s *Server) controller() raft.NodeID {
 }
 
 // due returns the queues whose leaders must be asked. controls says whether this node is the controller.
-func (e *expiry) due(image *cluster.Image, controls bool, now time.Time) (due []*cluster.Topic) {
+func (e *expiry) due(image *metadata.Image, controls bool, now time.Time) (due []*metadata.Topic) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	paused := now.Sub(e.ran) > maxExpiryGap // then no client has reached this node
@@ -113,11 +113,11 @@ func (e *expiry) due(image *cluster.Image, controls bool, now time.Time) (due []
 }
 
 // follow collects the queues that can expire. The caller holds e.mu.
-func (e *expiry) follow(image *cluster.Image, now time.Time) {
+func (e *expiry) follow(image *metadata.Image, now time.Time) {
 	if e.image == nil {
-		e.image, e.queues = cluster.NewImage(), map[string]*expiring{}
+		e.image, e.queues = metadata.NewImage(), map[string]*expiring{}
 	}
-	changed, _ := cluster.ChangedNames(e.image, image)
+	changed, _ := metadata.ChangedNames(e.image, image)
 	e.image = image
 	for _, topic := range changed {
 		entry := image.Routing.Queue(topic)
@@ -136,7 +136,7 @@ func (e *expiry) follow(image *cluster.Image, now time.Time) {
 // decide returns the deletions that the leaders' answers prove to be due. The leaders were asked at a
 // time. Call endDeletions after the operations.
 func (e *expiry) decide(
-	due []*cluster.Topic, states []queuestate.Queue, asked, now time.Time,
+	due []*metadata.Topic, states []queuestate.Queue, asked, now time.Time,
 ) (ops []routing.Operation) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -167,7 +167,7 @@ func awaitsDeadLetters(q *routing.Queue, state queuestate.Queue) bool {
 		(state.DeadLettering > 0 || state.Ready+state.Delayed > 0 && q.OutlivesMessages())
 }
 
-func (e *expiry) endDeletions(due []*cluster.Topic) {
+func (e *expiry) endDeletions(due []*metadata.Topic) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, t := range due {

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"testing"
@@ -17,7 +17,7 @@ import (
 type expiryWorld struct {
 	expiry
 
-	image    *cluster.Image
+	image    *metadata.Image
 	entry    *routing.Queue
 	state    queuestate.Queue
 	used     time.Time // as its leader knows
@@ -25,8 +25,8 @@ type expiryWorld struct {
 }
 
 func newExpiryWorld(arguments amqp.Table) *expiryWorld {
-	w := &expiryWorld{image: cluster.NewImage(), state: queuestate.Queue{Known: true, Group: "q"}}
-	w.image.TopicsByName["q"] = &cluster.Topic{Name: "q"}
+	w := &expiryWorld{image: metadata.NewImage(), state: queuestate.Queue{Known: true, Group: "q"}}
+	w.image.TopicsByName["q"] = &metadata.Topic{Name: "q"}
 	w.entry = &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}}
 	w.entry.Arguments = arguments.With(routing.ArgExpires, int32(9000))
 	w.put(w.entry)
@@ -40,7 +40,7 @@ func (w *expiryWorld) put(e routing.Entry) {
 }
 
 // round returns the queues that were due, and whether one is being deleted.
-func (w *expiryWorld) round() ([]*cluster.Topic, bool) {
+func (w *expiryWorld) round() ([]*metadata.Topic, bool) {
 	now := time.Now()
 	due := w.due(w.image, !w.follower, now)
 	w.state.Idle = flow.Idle{All: now.Sub(w.used)}
@@ -132,7 +132,7 @@ func TestAutoDeleteNeedsProof(t *testing.T) {
 		"a failover":            {routing.Lose, 3, queuestate.Queue{}, true},
 		"its only node is gone": {routing.Lose, 1, queuestate.Queue{}, false},
 	} {
-		topic := &cluster.Topic{Partitions: []cluster.Partition{{Replicas: make([]raft.NodeID, c.replicas)}}}
+		topic := &metadata.Topic{Partitions: []metadata.Partition{{Replicas: make([]raft.NodeID, c.replicas)}}}
 		if got := spares(c.verb, topic, c.state); got != c.spared {
 			t.Errorf("%s: spared is %v", name, got)
 		}

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"io"
@@ -29,12 +29,12 @@ func TestOutputEndsWithTheLease(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var guard *bounds.Guard
-			image, logger := cluster.NewImage(), slog.New(slog.DiscardHandler)
+			image, logger := metadata.NewImage(), slog.New(slog.DiscardHandler)
 			for id := range test.brokers {
-				image.Brokers[id] = cluster.Broker{}
+				image.Brokers[id] = metadata.Broker{}
 			}
 			leases := push.New(push.Config{
-				Peers: peer.New(peer.CallFunc(nil), logger), Image: func() *cluster.Image { return image },
+				Peers: peer.New(peer.CallFunc(nil), logger), Image: func() *metadata.Image { return image },
 			})
 			s := &Server{Config: Config{Push: leases}, life: t.Context(), outbound: guard.Ledger(bounds.AMQPMessages)}
 			near, client := net.Pipe()

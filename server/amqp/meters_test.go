@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"context"
@@ -149,7 +149,7 @@ func (r *reader) Acknowledged(from *push.Session, acks []push.Ack, stage push.St
 }
 
 // publishInOrder calls publish after the channel's earlier settlements. to is nil for a direct reply.
-func (ch *channel) publishInOrder(to *cluster.Topic, publish func()) {
+func (ch *channel) publishInOrder(to *metadata.Topic, publish func()) {
 	if to != nil {
 		ch.commitSettlements(to)
 	}
@@ -168,12 +168,12 @@ func (ch *channel) publishInOrder(to *cluster.Topic, publish func()) {
 }
 
 // isUnique says whether a queue drops a message while an earlier one with its id is not done.
-func isUnique(t *cluster.Topic) bool { return t.Configs[queue.ConfigUntil] == "done" }
+func isUnique(t *metadata.Topic) bool { return t.Configs[queue.ConfigUntil] == "done" }
 
 // commitSettlements sends the settlements of a queue now, as steps that last until their commit. An
 // exclusive queue need only apply them, unless it is unique: its messages end with its node, and a publish does
 // not depend on them.
-func (ch *channel) commitSettlements(of *cluster.Topic) {
+func (ch *channel) commitSettlements(of *metadata.Topic) {
 	_, exclusive := ch.conn.exclusive[of.Name]
 	if exclusive = exclusive && !isUnique(of); exclusive && ch.order.waiting == 0 {
 		return
@@ -189,7 +189,7 @@ func (ch *channel) commitSettlements(of *cluster.Topic) {
 }
 
 // awaitChannel adds a step that lasts until another channel's settlements of a queue are committed.
-func (ch *channel) awaitChannel(other *channel, of *cluster.Topic) {
+func (ch *channel) awaitChannel(other *channel, of *metadata.Topic) {
 	other.commitSettlements(of)
 	pending := slices.ContainsFunc(other.order.steps, func(s step) bool {
 		return s.settled != nil && s.settled.from != nil && s.settled.from.Topic.ID == of.ID

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"cmp"
@@ -181,11 +181,11 @@ func (ch *channel) forward(p *publishing) {
 }
 
 // copyFor returns the record of the message with the headers that one queue needs.
-func (p *publishing) copyFor(image *cluster.Image, t *cluster.Topic, record kgo.Record) *kgo.Record {
+func (p *publishing) copyFor(image *metadata.Image, t *metadata.Topic, record kgo.Record) *kgo.Record {
 	level := ""
 	if p.Properties.Has(amqp.Priority) {
 		level = p.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
 	}
-	ttl := image.Routing.SenderTTL(t.Name, image.Feature(cluster.FeatureQueue))
+	ttl := image.Routing.SenderTTL(t.Name, image.Feature(metadata.FeatureQueue))
 	return routing.WithTTL(routing.WithPriority(record, level), ttl)
 }

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"cmp"
@@ -58,7 +58,7 @@ func (r *reader) currentRules() deliveryRules {
 
 // isPlainExclusive says whether a queue is exclusive, and has no setting of its own. Then no delivery and no
 // publish depends on an acknowledgement, and the messages cannot return after a failure.
-func (s *Server) isPlainExclusive(image *cluster.Image, q *routing.Queue) bool {
+func (s *Server) isPlainExclusive(image *metadata.Image, q *routing.Queue) bool {
 	if !q.IsExclusive() || len(q.Arguments)+len(q.Policy)+len(q.Altered) > 0 {
 		return false
 	}
@@ -75,26 +75,26 @@ func (r *reader) gathersAcks(from *push.Session) bool {
 }
 
 // topicsOf returns a queue's own topic, and the topics of its subscriptions for which the client has a right.
-func (c *conn) topicsOf(image *cluster.Image, own string, right kmsg.ACLOperation) (all []*cluster.Topic) {
+func (c *conn) topicsOf(image *metadata.Image, own string, right kmsg.ACLOperation) (all []*metadata.Topic) {
 	for name := range image.Subscriptions(own) {
 		t := image.TopicsByName[name]
 		if t != nil && c.server.Rights(c.caller).May(right, kmsg.ACLResourceTypeTopic, name) {
 			all = append(all, t)
 		}
 	}
-	slices.SortFunc(all, func(a, b *cluster.Topic) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b *metadata.Topic) int { return strings.Compare(a.Name, b.Name) })
 	return append(all, image.TopicsByName[own])
 }
 
 // open opens the sessions that an image asks for, and closes the others. The image has the queue. The
 // caller holds conn.mu.
-func (r *reader) open(image *cluster.Image, to push.Consumer) *amqp.Error {
+func (r *reader) open(image *metadata.Image, to push.Consumer) *amqp.Error {
 	c := r.channel.conn
 	topics := c.topicsOf(image, r.queue.Topic(), kmsg.ACLOperationRead)
 	r.subscribes = slices.Collect(image.Subscriptions(r.queue.Topic())) != nil
 	opened := make([]int, len(topics))
 	r.sessions = slices.DeleteFunc(r.sessions, func(s *push.Session) bool {
-		i := slices.IndexFunc(topics, func(t *cluster.Topic) bool { return t.ID == s.Topic.ID })
+		i := slices.IndexFunc(topics, func(t *metadata.Topic) bool { return t.ID == s.Topic.ID })
 		if i >= 0 {
 			opened[i]++
 		} else {

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 
 // mayNotRenew says whether a process lives and may be of release 0.5. That release renews no lease for
 // exclusive queues and consumers of streams, so its lease counts only once the node is silent.
-func (w *sweeper) mayNotRenew(image *cluster.Image, p routing.Process) bool {
+func (w *sweeper) mayNotRenew(image *metadata.Image, p routing.Process) bool {
 	node := raft.NodeID(p.Node)
-	return image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel &&
+	return image.Feature(metadata.FeatureQueue) < queueing.SourcesLevel &&
 		image.Brokers[node].Incarnation == p.Incarnation && w.alive(node)
 }
 
@@ -57,8 +57,8 @@ func (r *readings) read05(f *peer.Fields, version uint8) {
 }
 
 // streams05 returns the counts of read05 by the ids of their topics.
-func (r *readings) streams05(image *cluster.Image) map[cluster.TopicID]reading {
-	byID := map[cluster.TopicID]reading{}
+func (r *readings) streams05(image *metadata.Image) map[metadata.TopicID]reading {
+	byID := map[metadata.TopicID]reading{}
 	for name, counts := range r.topics05 {
 		if t := image.TopicsByName[name]; t != nil {
 			byID[t.ID] = counts
@@ -78,9 +78,9 @@ func storeUse(q *routing.Queue) routing.Operation {
 }
 
 // keepQueues stores the uses that are due, if the controller runs release 0.5.
-func (o *controller05) keepQueues(ctx context.Context, s *Server, image *cluster.Image) {
+func (o *controller05) keepQueues(ctx context.Context, s *Server, image *metadata.Image) {
 	before, now := *o, time.Now()
-	if *o = nil; image.Feature(cluster.FeatureQueue) >= queueing.SourcesLevel ||
+	if *o = nil; image.Feature(metadata.FeatureQueue) >= queueing.SourcesLevel ||
 		!queuestate.IsOldRelease(image, s.sendRenewal(ctx, "")) {
 		return
 	}

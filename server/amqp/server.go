@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"context"
@@ -34,8 +34,8 @@ import (
 type Config struct {
 	Process   routing.Process
 	Version   func() string
-	Machine   *cluster.Machine
-	Resolver  *cluster.Resolver
+	Machine   *metadata.Machine
+	Resolver  *metadata.Resolver
 	Contact   Contact
 	Alive     func(raft.NodeID) bool
 	HasLeader func(raft.GroupID) bool

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"maps"
@@ -27,7 +27,7 @@ type sweeper struct {
 	ended     func(map[routing.Process]bool) map[routing.Process]bool // see push.Service.Ended
 	hasLeader func(raft.GroupID) bool
 
-	leaderless stopwatch[cluster.TopicID]
+	leaderless stopwatch[metadata.TopicID]
 	lists      sweepLists
 	again      []string // the topics of the last sweep's removals, which may have failed
 }
@@ -82,7 +82,7 @@ func (w *sweeper) stranded(now time.Time) (queues []*routing.Queue) {
 }
 
 // due returns the operations of one sweep. controls says whether this node is the controller.
-func (w *sweeper) due(image *cluster.Image, controls bool) (ops []routing.Operation) {
+func (w *sweeper) due(image *metadata.Image, controls bool) (ops []routing.Operation) {
 	suspects := slices.Concat(w.lists.follow(image, w.own), w.left(), w.again)
 	for topic, q := range w.lists.exclusive {
 		if !w.holds(q.Exclusive) {

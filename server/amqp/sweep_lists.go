@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"balsa/internal/distinct"
@@ -9,7 +9,7 @@ import (
 // sweepLists has the entries that a sweep looks at. It follows the changes of the metadata, so its work does
 // not grow with the number of queues.
 type sweepLists struct {
-	of *cluster.Image
+	of *metadata.Image
 	// queues has the topics on which each process holds something: the queue itself, or a consumer.
 	queues map[routing.Process]distinct.Set[string]
 	// exclusive has the exclusive queues of this process, by topic.
@@ -17,12 +17,12 @@ type sweepLists struct {
 }
 
 // follow brings the lists up to date, and returns the topics that may have changed.
-func (l *sweepLists) follow(image *cluster.Image, own routing.Process) (changed []string) {
+func (l *sweepLists) follow(image *metadata.Image, own routing.Process) (changed []string) {
 	if l.of == nil {
-		l.of = cluster.NewImage()
+		l.of = metadata.NewImage()
 		l.queues, l.exclusive = map[routing.Process]distinct.Set[string]{}, map[string]*routing.Queue{}
 	}
-	changed, _ = cluster.ChangedNames(l.of, image)
+	changed, _ = metadata.ChangedNames(l.of, image)
 	for _, topic := range changed {
 		for _, e := range heldOn(l.of.Routing, topic) {
 			if delete(l.queues[e.holder.Process], topic); len(l.queues[e.holder.Process]) == 0 {

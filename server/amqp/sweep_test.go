@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"fmt"
@@ -29,15 +29,15 @@ func TestSweep(t *testing.T) {
 		"a live node of release 0.5":     {holder: answers, upgrading: true},
 		"a silent node of release 0.5":   {holder: silent, upgrading: true, swept: true},
 	} {
-		image := cluster.NewImage()
+		image := metadata.NewImage()
 		if !c.upgrading {
-			image.Features = map[string]int16{cluster.FeatureQueue: queueing.SourcesLevel}
+			image.Features = map[string]int16{metadata.FeatureQueue: queueing.SourcesLevel}
 		}
 		for node := range raft.NodeID(4) {
-			image.Brokers[node] = cluster.Broker{Incarnation: [16]byte{1}}
+			image.Brokers[node] = metadata.Broker{Incarnation: [16]byte{1}}
 		}
 		q := routing.Name{VHost: "/", Name: "q"}
-		image.TopicsByName["q"] = &cluster.Topic{}
+		image.TopicsByName["q"] = &metadata.Topic{}
 		image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Queue{Name: q, Exclusive: c.holder}})
 		image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Consumer{Queue: q, ID: c.holder}})
 		w := sweeper{
@@ -61,10 +61,10 @@ func TestSweep(t *testing.T) {
 // removal has worked.
 func TestSweepFollowsTheChanges(t *testing.T) {
 	for _, queues := range []int{10, 1000} {
-		own, image := routing.Process{Node: 1}, cluster.NewImage()
+		own, image := routing.Process{Node: 1}, metadata.NewImage()
 		for i := range queues {
 			q := routing.Name{VHost: "/", Name: fmt.Sprint("q", i)}
-			image.TopicsByName[q.Name] = &cluster.Topic{}
+			image.TopicsByName[q.Name] = &metadata.Topic{}
 			consumer := &routing.Consumer{Queue: q, ID: routing.Holder{Process: own, Number: uint64(i + 1)}}
 			image.Routing = image.Routing.Apply(routing.Change{Entry: consumer})
 		}
@@ -85,8 +85,8 @@ func TestSweepFollowsTheChanges(t *testing.T) {
 		}
 		sweep("at first", queues, 0)
 		sweep("idle", 0, 0)
-		image = image.Apply(1, []cluster.Record{
-			cluster.ConfigChanged{Scope: cluster.ScopeGroup, Group: "q1", Key: "k", Value: new("v")},
+		image = image.Apply(1, []metadata.Record{
+			metadata.ConfigChanged{Scope: metadata.ScopeGroup, Group: "q1", Key: "k", Value: new("v")},
 		})
 		sweep("after a change", 1, 0)
 		ended, left = 4, []string{"q3"}
@@ -97,10 +97,10 @@ func TestSweepFollowsTheChanges(t *testing.T) {
 }
 
 func TestExclusiveQueueWithoutLeaderIsStranded(t *testing.T) {
-	image, leads := cluster.NewImage(), false
+	image, leads := metadata.NewImage(), false
 	w := sweeper{own: routing.Process{Node: 1}, hasLeader: func(raft.GroupID) bool { return leads }}
 	q := &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}, Exclusive: routing.Holder{Process: w.own}}
-	image.Routing, image.TopicsByName["q"] = image.Routing.Apply(routing.Change{Entry: q}), &cluster.Topic{}
+	image.Routing, image.TopicsByName["q"] = image.Routing.Apply(routing.Change{Entry: q}), &metadata.Topic{}
 	w.lists.follow(image, w.own)
 	for i, step := range []struct {
 		leads bool

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"context"
@@ -33,14 +33,14 @@ const (
 // deliveries of streams, whose consumers have no state at the leader.
 type traffic struct {
 	exchanges meters[routing.Name]
-	streams   meters[cluster.TopicID]
+	streams   meters[metadata.TopicID]
 }
 
-func (t *traffic) follow(image func() *cluster.Image) {
+func (t *traffic) follow(image func() *metadata.Image) {
 	t.exchanges.living = func() func(routing.Name) bool { return livingExchanges(image().Routing) }
-	t.streams.living = func() func(cluster.TopicID) bool {
+	t.streams.living = func() func(metadata.TopicID) bool {
 		now := image()
-		return func(id cluster.TopicID) bool { return now.Topics[id] != nil }
+		return func(id metadata.TopicID) bool { return now.Topics[id] != nil }
 	}
 }
 
@@ -89,7 +89,7 @@ func (t *traffic) countAck(s settlement) {
 type Traffic struct {
 	routing.Traffic
 
-	Streams map[cluster.TopicID]flow.Counts // a stream without deliveries has no entry
+	Streams map[metadata.TopicID]flow.Counts // a stream without deliveries has no entry
 }
 
 // Traffic asks the nodes for their counts. It takes a second if a node hangs. A node that is down has
@@ -116,7 +116,7 @@ func (s *Server) Traffic(ctx context.Context) Traffic {
 	if slices.Sort(t.Silent); len(t.Silent) > 0 {
 		return t
 	}
-	t.Exchanges, t.Streams = map[routing.Name]routing.ExchangeCounts{}, map[cluster.TopicID]flow.Counts{}
+	t.Exchanges, t.Streams = map[routing.Name]routing.ExchangeCounts{}, map[metadata.TopicID]flow.Counts{}
 	for name, r := range sum.exchanges {
 		if image.Routing.Exchange(name) != nil {
 			t.Exchanges[name] = routing.ExchangeCounts{
@@ -149,7 +149,7 @@ const trafficService peer.Service[peer.Empty, readings] = peer.Traffic
 // readings are the counts of one node.
 type readings struct {
 	exchanges map[routing.Name]reading
-	streams   map[cluster.TopicID]reading
+	streams   map[metadata.TopicID]reading
 	topics05  readings05
 }
 
@@ -164,7 +164,7 @@ func (r *readings) Fields(f *peer.Fields) {
 		f.Str(&n.VHost)
 		f.Str(&n.Name)
 	})
-	readingFields(f, &r.streams, func(id *cluster.TopicID) { peer.ID(f, id) })
+	readingFields(f, &r.streams, func(id *metadata.TopicID) { peer.ID(f, id) })
 }
 
 func readingFields[K comparable](f *peer.Fields, all *map[K]reading, keyFields func(*K)) {

@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"context"
@@ -36,7 +36,7 @@ func (s *Server) Run(ctx context.Context) {
 		timers.Every(ctx, sweepInterval, func() { s.sweep(&sweeper) })
 	})
 	running.Go(func() { s.expireQueues(ctx) })
-	for before := cluster.NewImage(); ctx.Err() == nil; {
+	for before := metadata.NewImage(); ctx.Err() == nil; {
 		image, changed := s.Machine.Watch()
 		begun := time.Now()
 		touched, wasAway := touchedBetween(before, image), s.mayBeSwept()
@@ -68,8 +68,8 @@ func (s *Server) awaitTopology(ctx context.Context) bool {
 }
 
 // touchedBetween returns a function that says whether a queue may have changed between two images.
-func touchedBetween(before, after *cluster.Image) func(topic string) bool {
-	names, known := cluster.ChangedNames(before, after)
+func touchedBetween(before, after *metadata.Image) func(topic string) bool {
+	names, known := metadata.ChangedNames(before, after)
 	if !known {
 		return func(string) bool { return true }
 	}

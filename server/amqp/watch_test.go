@@ -1,4 +1,4 @@
-package amqpserver
+package amqp
 
 import (
 	"fmt"
@@ -9,17 +9,17 @@ import (
 
 // Connections look only at the queues that have changed. Without a history, they look at all.
 func TestTouchedBetween(t *testing.T) {
-	created := func(n int) cluster.Record {
-		id := cluster.TopicID{1, byte(n >> 8), byte(n)}
-		return cluster.TopicCreated{Topic: cluster.Topic{ID: id, Name: fmt.Sprint("q", n)}}
+	created := func(n int) metadata.Record {
+		id := metadata.TopicID{1, byte(n >> 8), byte(n)}
+		return metadata.TopicCreated{Topic: metadata.Topic{ID: id, Name: fmt.Sprint("q", n)}}
 	}
 	for _, queues := range []int{10, 1000} {
-		var records []cluster.Record
+		var records []metadata.Record
 		for n := range queues {
 			records = append(records, created(n))
 		}
-		before := cluster.NewImage().Apply(1, records)
-		after := before.Apply(2, []cluster.Record{created(queues)})
+		before := metadata.NewImage().Apply(1, records)
+		after := before.Apply(2, []metadata.Record{created(queues)})
 		count := func(touched func(string) bool) (n int) {
 			for name := range after.TopicsByName {
 				if touched(name) {
@@ -31,7 +31,7 @@ func TestTouchedBetween(t *testing.T) {
 		if n := count(touchedBetween(before, after)); n != 1 {
 			t.Errorf("%d of %d queues are touched by a new one", n, queues)
 		}
-		if n := count(touchedBetween(cluster.NewImage(), after)); n != queues+1 {
+		if n := count(touchedBetween(metadata.NewImage(), after)); n != queues+1 {
 			t.Errorf("without a history, %d of %d queues are touched", n, queues+1)
 		}
 	}

@@ -18,7 +18,7 @@ type AddPartitions struct {
 	TransactionalID string
 	ProducerID      int64
 	Epoch           int16
-	Partitions      []cluster.TopicPartition
+	Partitions      []metadata.TopicPartition
 	VerifyOnly      bool
 	Version         int8   // transaction version, see txn.AddPartitions
 	Metadata        uint64 // Image.Version by which the partitions are known
@@ -164,7 +164,7 @@ func (h *Host) addToTransaction(
 			switch {
 			case !ok:
 				err, missing = kerr.UnknownTopicOrPartition, true
-			case tp.Topic == cluster.CoordinatorTopic:
+			case tp.Topic == metadata.CoordinatorTopic:
 				err, missing = kerr.InvalidTopicException, true // AddOffsetsToTxn adds those
 			}
 			add.Partitions, unknown = append(add.Partitions, tp), append(unknown, err)
@@ -196,10 +196,10 @@ func verifyOnlyError(err *kerr.Error, version int16) *kerr.Error {
 }
 
 // namedPartition finds a partition by its topic's name.
-func namedPartition(image *cluster.Image, topic string, partition int32) (cluster.TopicPartition, bool) {
+func namedPartition(image *metadata.Image, topic string, partition int32) (metadata.TopicPartition, bool) {
 	t := image.TopicsByName[topic]
 	if t == nil || partition < 0 || int(partition) >= len(t.Partitions) {
-		return cluster.TopicPartition{}, false
+		return metadata.TopicPartition{}, false
 	}
-	return cluster.TopicPartition{Topic: t.ID, Partition: partition}, true
+	return metadata.TopicPartition{Topic: t.ID, Partition: partition}, true
 }

@@ -13,7 +13,7 @@ import (
 
 // CommittedFloor is the lowest offset of a partition that some group still needs.
 type CommittedFloor struct {
-	Topic     cluster.TopicID
+	Topic     metadata.TopicID
 	Partition int32
 	Offset    int64
 }
@@ -25,7 +25,7 @@ type CommittedFloor struct {
 //
 // It waits until the leadership of each shard is confirmed, and leaves out the shards for which
 // that fails. A successor may know a new group, or an offset that was set back.
-func (h *Host) Committed(topics []cluster.TopicID) (shards []int32, floors []CommittedFloor) {
+func (h *Host) Committed(topics []metadata.TopicID) (shards []int32, floors []CommittedFloor) {
 	ids := make([][16]byte, len(topics))
 	for i, id := range topics {
 		ids[i] = id
@@ -46,7 +46,7 @@ func (h *Host) Committed(topics []cluster.TopicID) (shards []int32, floors []Com
 		}
 		s.mu.Unlock()
 	}
-	lowest := map[cluster.TopicPartition]int64{}
+	lowest := map[metadata.TopicPartition]int64{}
 	for range asked {
 		if a := <-answers; a.err == nil {
 			shards = append(shards, a.shard)
@@ -65,8 +65,8 @@ func (h *Host) Committed(topics []cluster.TopicID) (shards []int32, floors []Com
 	return shards, floors
 }
 
-func keepLowest(lowest map[cluster.TopicPartition]int64, f group.Floor) {
-	p := cluster.TopicPartition{Topic: f.Topic, Partition: f.Partition}
+func keepLowest(lowest map[metadata.TopicPartition]int64, f group.Floor) {
+	p := metadata.TopicPartition{Topic: f.Topic, Partition: f.Partition}
 	if known, ok := lowest[p]; !ok || f.Offset < known {
 		lowest[p] = f.Offset
 	}

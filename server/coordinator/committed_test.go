@@ -20,7 +20,7 @@ func TestCommitted(t *testing.T) {
 			wantCode(t, "commit", commitCode(c.ask(node, commitRequest(id, offset))), nil)
 			lowest[shard] = offset // lower than the offsets before
 		}
-		topics := []cluster.TopicID{{9}, {8}}
+		topics := []metadata.TopicID{{9}, {8}}
 		for node, want := range map[raft.NodeID]string{
 			1: fmt.Sprintf("[0 1] [{%v 0 %d}]", topics[0], min(lowest[0], lowest[1])),
 			2: fmt.Sprintf("[2] [{%v 0 %d}]", topics[0], lowest[2]),

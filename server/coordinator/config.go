@@ -25,11 +25,11 @@ type Config struct {
 	Group group.Config
 	Txn   txn.Config
 	// Image returns the cluster metadata. The number of shards is that of the partitions of
-	// cluster.CoordinatorTopic.
-	Image func() *cluster.Image
+	// metadata.CoordinatorTopic.
+	Image func() *metadata.Image
 	// Resolver returns the current values of group configs. If it is nil, the settings in Group are
 	// the defaults, and only configs of single groups are dynamic.
-	Resolver *cluster.Resolver
+	Resolver *metadata.Resolver
 	// CommitTimeout is offsets.commit.timeout.ms: a request whose entry is not committed by then is
 	// answered with an error that the client retries.
 	CommitTimeout time.Duration
@@ -115,7 +115,7 @@ func (c Config) environments() environments {
 			Config:             c.Txn,
 			ProducerID:         c.ProducerIDs.Take,
 			TopicName:          func(id [16]byte) (string, bool) { return topicName(c.Image(), id) },
-			TransactionVersion: func() int8 { return int8(c.Image().Feature(cluster.FeatureTransaction)) },
+			TransactionVersion: func() int8 { return int8(c.Image().Feature(metadata.FeatureTransaction)) },
 			IDExpiration:       idExpiration,
 			ClockAgreed:        c.ClockAgreed,
 			Bounds:             c.Bounds,
@@ -125,7 +125,7 @@ func (c Config) environments() environments {
 }
 
 // topicName returns the name under which clients see a partition of a transaction.
-func topicName(image *cluster.Image, id cluster.TopicID) (string, bool) {
+func topicName(image *metadata.Image, id metadata.TopicID) (string, bool) {
 	t := image.Topics[id]
 	if t == nil {
 		return "", false
@@ -134,7 +134,7 @@ func topicName(image *cluster.Image, id cluster.TopicID) (string, bool) {
 }
 
 // topics implements group.Topics with the topic ids that clients know.
-type topics struct{ image *cluster.Image }
+type topics struct{ image *metadata.Image }
 
 func (t topics) ByName(name string) (id [16]byte, partitions int32, ok bool) {
 	topic := t.image.TopicsByName[name]

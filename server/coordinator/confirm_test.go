@@ -29,7 +29,7 @@ func TestDeposedCoordinatorTellsNoOffsets(t *testing.T) {
 		c.shards[0].depose()
 		wantCode(t, "commit", commitCode(c.ask(2, commitRequest("g", 5))), nil)
 		wantCode(t, "fetch", fetchCode(c.ask(1, fetchRequest(8, "g"))), kerr.NotCoordinator)
-		if shards, floors := c.hosts[1].Committed([]cluster.TopicID{{9}}); len(shards)+len(floors) > 0 {
+		if shards, floors := c.hosts[1].Committed([]metadata.TopicID{{9}}); len(shards)+len(floors) > 0 {
 			t.Errorf("shards %v, floors %v", shards, floors)
 		}
 	})
@@ -53,7 +53,7 @@ func TestDeposedCoordinatorDecidesNoTransaction(t *testing.T) {
 		producer := c.ask(1, first).(*kmsg.InitProducerIDResponse)
 		add := AddPartitions{
 			TransactionalID: "x", ProducerID: producer.ProducerID, Epoch: producer.ProducerEpoch,
-			Partitions: []cluster.TopicPartition{{Topic: cluster.TopicID{9}}},
+			Partitions: []metadata.TopicPartition{{Topic: metadata.TopicID{9}}},
 		}
 		if err := c.hosts[1].AddPartitions(t.Context(), add)[0]; err != nil {
 			t.Fatal(err)

@@ -182,7 +182,7 @@ func (f *fakeRaft) setRefuse(err error) {
 // testCluster has the nodes 1 to n and one or more shards.
 type testCluster struct {
 	t      *testing.T
-	image  *cluster.Image
+	image  *metadata.Image
 	shards []*fakeRaft
 	hosts  map[raft.NodeID]*Host
 
@@ -214,7 +214,7 @@ func (c *testCluster) complete(ctx context.Context, _ raft.NodeID, completion tx
 		return
 	}
 	for _, p := range completion.Partitions {
-		for p.Topic == cluster.CoordinatorTopic {
+		for p.Topic == metadata.CoordinatorTopic {
 			leader := c.shards[p.Partition].leadership().Leader
 			err := c.hosts[leader].EndTransaction(ctx, p.Partition, group.Marker{
 				ProducerID: completion.ProducerID, ProducerEpoch: completion.Epoch, CoordinatorEpoch: completion.CoordinatorEpoch,
@@ -231,12 +231,14 @@ func (c *testCluster) complete(ctx context.Context, _ raft.NodeID, completion tx
 
 func newTestCluster(t *testing.T, nodes, shards int) *testCluster {
 	c := &testCluster{t: t, hosts: map[raft.NodeID]*Host{}, shares: newFakeShares()}
-	topic := &cluster.Topic{ID: cluster.TopicID{9}, Name: "t", Partitions: make([]cluster.Partition, 3)}
-	coordinators := &cluster.Topic{ID: cluster.CoordinatorTopic, Name: cluster.OffsetsTopic, Partitions: make([]cluster.Partition, shards)}
-	c.image = &cluster.Image{
+	topic := &metadata.Topic{ID: metadata.TopicID{9}, Name: "t", Partitions: make([]metadata.Partition, 3)}
+	coordinators := &metadata.Topic{
+		ID: metadata.CoordinatorTopic, Name: metadata.OffsetsTopic, Partitions: make([]metadata.Partition, shards),
+	}
+	c.image = &metadata.Image{
 		Version:      1,
-		Topics:       map[cluster.TopicID]*cluster.Topic{topic.ID: topic, coordinators.ID: coordinators},
-		TopicsByName: map[string]*cluster.Topic{"t": topic},
+		Topics:       map[metadata.TopicID]*metadata.Topic{topic.ID: topic, coordinators.ID: coordinators},
+		TopicsByName: map[string]*metadata.Topic{"t": topic},
 	}
 	for range shards {
 		c.shards = append(c.shards, &fakeRaft{delay: time.Millisecond, current: raft.Leadership{Leader: raft.NoNode}})
@@ -245,7 +247,7 @@ func newTestCluster(t *testing.T, nodes, shards int) *testCluster {
 		config := group.DefaultConfig()
 		config.InitialRebalanceDelay = 100 * time.Millisecond
 		h, err := New(Config{
-			Node: id, Group: config, Txn: txn.DefaultConfig(), Image: func() *cluster.Image { return c.image },
+			Node: id, Group: config, Txn: txn.DefaultConfig(), Image: func() *metadata.Image { return c.image },
 			ProducerIDs: c, Complete: func(ctx context.Context, completion txn.Completion, done func()) {
 				c.wg.Go(func() { c.complete(ctx, id, completion, done) })
 			},

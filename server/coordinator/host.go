@@ -30,7 +30,7 @@ type Host struct {
 
 	mu     sync.Mutex
 	shards map[int32]*shard
-	image  *cluster.Image // at the last call of TopicsDeleted; nil before the first
+	image  *metadata.Image // at the last call of TopicsDeleted; nil before the first
 	closed bool
 }
 
@@ -108,11 +108,11 @@ func (h *Host) TopicsDeleted() {
 }
 
 // deletedQueues returns the topics that were deleted together with the configs of their groups.
-func deletedQueues(before, now *cluster.Image) (topics []string) {
+func deletedQueues(before, now *metadata.Image) (topics []string) {
 	if before == nil {
 		return nil
 	}
-	for _, c := range cluster.ChangedTopics(before, now) {
+	for _, c := range metadata.ChangedTopics(before, now) {
 		if c.After == nil && before.GroupConfigs[c.Before.Name]["share.auto.offset.reset"] != "" &&
 			len(now.GroupConfigs[c.Before.Name]) == 0 {
 			topics = append(topics, c.Before.Name)
@@ -121,8 +121,10 @@ func deletedQueues(before, now *cluster.Image) (topics []string) {
 	return topics
 }
 
-func anyDeleted(before, now *cluster.Image) bool {
-	return slices.ContainsFunc(cluster.ChangedTopics(before, now), func(c cluster.TopicChange) bool { return c.After == nil })
+func anyDeleted(before, now *metadata.Image) bool {
+	return slices.ContainsFunc(
+		metadata.ChangedTopics(before, now), func(c metadata.TopicChange) bool { return c.After == nil },
+	)
 }
 
 // Close detaches all shards.
@@ -141,7 +143,7 @@ func (h *Host) Close() {
 // Shard implements handler.Coordinator. It returns -1 before the cluster metadata has arrived,
 // because the number of shards is unknown until then.
 func (h *Host) Shard(key string) int32 {
-	t := h.config.Image().Topics[cluster.CoordinatorTopic]
+	t := h.config.Image().Topics[metadata.CoordinatorTopic]
 	if t == nil || len(t.Partitions) == 0 {
 		return -1
 	}

@@ -38,7 +38,7 @@ func (e Extent) lag(committed int64) int64 {
 // records are known; others do not count. The rule is that of queueing.Lag, so a group with a
 // commit in a topic also has a lag in the partitions without one. Time and memory grow with the
 // commits, not with the product of groups and partitions.
-func (h *Host) Lags(extents map[cluster.TopicPartition]Extent) []Lag {
+func (h *Host) Lags(extents map[metadata.TopicPartition]Extent) []Lag {
 	unread := unreadLags(extents)
 	var lags []Lag
 	for _, s := range h.allShards() {
@@ -52,8 +52,8 @@ func (h *Host) Lags(extents map[cluster.TopicPartition]Extent) []Lag {
 }
 
 // unreadLags returns for each topic the lag of a group that has committed nothing.
-func unreadLags(extents map[cluster.TopicPartition]Extent) map[cluster.TopicID]Lag {
-	unread := map[cluster.TopicID]Lag{}
+func unreadLags(extents map[metadata.TopicPartition]Extent) map[metadata.TopicID]Lag {
+	unread := map[metadata.TopicID]Lag{}
 	for p, e := range extents {
 		lag, behind := unread[p.Topic], e.lag(queueing.UnknownLag)
 		lag.Records += behind
@@ -68,7 +68,9 @@ func unreadLags(extents map[cluster.TopicPartition]Extent) map[cluster.TopicID]L
 
 // appendLags begins each lag as if the group had committed nothing. Then it corrects the partitions
 // with a commit.
-func appendLags(lags []Lag, l *group.Leader, unread map[cluster.TopicID]Lag, extents map[cluster.TopicPartition]Extent) []Lag {
+func appendLags(
+	lags []Lag, l *group.Leader, unread map[metadata.TopicID]Lag, extents map[metadata.TopicPartition]Extent,
+) []Lag {
 	l.EachCommit(func(c group.Commit) {
 		first, known := unread[c.TopicID]
 		if !known { // the topic was deleted, or no extent is known
@@ -78,7 +80,7 @@ func appendLags(lags []Lag, l *group.Leader, unread map[cluster.TopicID]Lag, ext
 			first.Group, first.Topic = c.Group, c.Topic
 			lags = append(lags, first)
 		}
-		if e, known := extents[cluster.TopicPartition{Topic: c.TopicID, Partition: c.Partition}]; known {
+		if e, known := extents[metadata.TopicPartition{Topic: c.TopicID, Partition: c.Partition}]; known {
 			lag, behind := &lags[len(lags)-1], e.lag(c.Offset)
 			lag.Records += behind - e.lag(queueing.UnknownLag)
 			lag.Partitions = append(lag.Partitions, PartitionLag{c.Partition, behind})

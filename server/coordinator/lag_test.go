@@ -15,11 +15,11 @@ func TestLagsGrowWithTheCommits(t *testing.T) {
 		for i := range groups {
 			wantCode(t, "commit", commitCode(c.ask(1, commitRequest(fmt.Sprint("group-", i), 7))), nil)
 		}
-		extents := map[cluster.TopicPartition]Extent{}
+		extents := map[metadata.TopicPartition]Extent{}
 		for i := range int32(partitions) {
-			extents[cluster.TopicPartition{Topic: cluster.TopicID{9}, Partition: i}] = Extent{2, 12}
+			extents[metadata.TopicPartition{Topic: metadata.TopicID{9}, Partition: i}] = Extent{2, 12}
 		}
-		extents[cluster.TopicPartition{Topic: cluster.TopicID{9}, Partition: 500}] = Extent{0, 30}
+		extents[metadata.TopicPartition{Topic: metadata.TopicID{9}, Partition: 500}] = Extent{0, 30}
 		lags := c.hosts[1].Lags(extents)
 		if len(lags) != groups {
 			t.Fatalf("%d lags, want %d", len(lags), groups)

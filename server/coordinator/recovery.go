@@ -26,7 +26,7 @@ func (h *Host) LimitOffsets(end verdict.End) (moved int, shards []int32) {
 func (h *Host) Producers() (all []verdict.Producer, shards []int32) {
 	shards = h.inLedShards(func(s *shard) bool {
 		for _, p := range s.leader.Producers() {
-			p.Topic, p.Partition = cluster.CoordinatorTopic, s.id
+			p.Topic, p.Partition = metadata.CoordinatorTopic, s.id
 			all = append(all, p)
 		}
 		return true

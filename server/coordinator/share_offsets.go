@@ -72,22 +72,24 @@ func dropDuplicates(groups []kmsg.DescribeShareGroupOffsetsRequestGroup) []kmsg.
 // fillShareOffsets asks the leaders of the partitions for the offsets. asked are the tagged fields of the
 // group in the request.
 func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup, asked *kmsg.Tags) {
-	var partitions []cluster.TopicPartition
+	var partitions []metadata.TopicPartition
 	var results []*kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
 	configs := h.config.Image().GroupConfigs[g.GroupID]
 	for i := range g.Topics {
 		t := &g.Topics[i]
-		if _, filtered := configs[cluster.ShareFilterPrefix+t.Topic]; filtered {
+		if _, filtered := configs[metadata.ShareFilterPrefix+t.Topic]; filtered {
 			t.UnknownTags.Set(protocol.TagFiltered, nil)
 		}
 		if keylimit.Paused(configs, t.Topic) {
 			t.UnknownTags.Set(protocol.TagPaused, nil)
 		}
-		if t.TopicID == (cluster.TopicID{}) {
+		if t.TopicID == (metadata.TopicID{}) {
 			continue // a topic that does not exist has no offsets
 		}
 		for j := range t.Partitions {
-			partitions = append(partitions, cluster.TopicPartition{Topic: t.TopicID, Partition: t.Partitions[j].Partition})
+			partitions = append(
+				partitions, metadata.TopicPartition{Topic: t.TopicID, Partition: t.Partitions[j].Partition},
+			)
 			results = append(results, &t.Partitions[j])
 		}
 	}
@@ -105,10 +107,12 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 
 // shareStates returns the states of share partitions, with the details that a request asks for. It can
 // have decided records or reports, not both. Brokers below JobsLevel refuse a request for reports.
-func (h *Host) shareStates(ctx context.Context, group string, asked *kmsg.Tags, partitions []cluster.TopicPartition) []ShareState {
+func (h *Host) shareStates(
+	ctx context.Context, group string, asked *kmsg.Tags, partitions []metadata.TopicPartition,
+) []ShareState {
 	decided := protocol.HasTag(asked, protocol.TagWantDecided)
 	report := !decided && protocol.HasTag(asked, protocol.TagWantReport)
-	if report && h.config.Image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel {
+	if report && h.config.Image().Feature(metadata.FeatureQueue) >= metadata.JobsLevel {
 		return h.reporter.Report(ctx, group, partitions)
 	}
 	return h.config.Shares.Describe(ctx, group, decided, partitions)

@@ -20,23 +20,23 @@ import (
 type ShareStates interface {
 	// Initialize creates missing share partitions of a group. They start where the group's
 	// share.auto.offset.reset says.
-	Initialize(ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition) []error
+	Initialize(ctx context.Context, group string, epoch share.Epoch, partitions []metadata.TopicPartition) []error
 	// Add is Initialize for partitions that were added to a topic which the group already reads.
 	// They start at their first record, whatever share.auto.offset.reset says, so that the group
 	// misses none.
-	Add(ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition) []error
+	Add(ctx context.Context, group string, epoch share.Epoch, partitions []metadata.TopicPartition) []error
 	// Delete removes share partitions of a group. It is no error if one does not exist. The error
 	// is UNKNOWN_TOPIC_OR_PARTITION if this node does not know the topic's partition.
-	Delete(ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition) []error
+	Delete(ctx context.Context, group string, epoch share.Epoch, partitions []metadata.TopicPartition) []error
 	// Alter moves the start of a group's share partitions and resets all delivery states. Missing
 	// share partitions are created.
 	Alter(ctx context.Context, group string, epoch share.Epoch, starts []ShareStart) []error
 	// Describe returns the state of a group's share partitions. If decided is true, it includes the
 	// records that were decided out of order.
-	Describe(ctx context.Context, group string, decided bool, partitions []cluster.TopicPartition) []ShareState
+	Describe(ctx context.Context, group string, decided bool, partitions []metadata.TopicPartition) []ShareState
 }
 
-type shareReporter = extension.ShareReporter[cluster.TopicPartition, ShareState]
+type shareReporter = extension.ShareReporter[metadata.TopicPartition, ShareState]
 
 // reporterOf adapts a ShareStates that may have only the released methods.
 func reporterOf(s ShareStates) shareReporter {
@@ -49,7 +49,7 @@ func reporterOf(s ShareStates) shareReporter {
 // withoutReports leaves ShareState.Report empty.
 type withoutReports struct{ ShareStates }
 
-func (s withoutReports) Report(ctx context.Context, group string, partitions []cluster.TopicPartition) []ShareState {
+func (s withoutReports) Report(ctx context.Context, group string, partitions []metadata.TopicPartition) []ShareState {
 	return s.Describe(ctx, group, false, partitions)
 }
 
@@ -58,7 +58,7 @@ const MaxDecidedRanges = 10_000
 
 // ShareStart is a new start offset for a share partition.
 type ShareStart struct {
-	cluster.TopicPartition
+	metadata.TopicPartition
 
 	Offset int64 // -1: the end of the partition; -2: its first record
 }

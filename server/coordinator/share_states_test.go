@@ -10,7 +10,7 @@ import (
 
 var _ shareReporter = (*fakeShares)(nil)
 
-func (f *fakeShares) Report(ctx context.Context, group string, partitions []cluster.TopicPartition) []ShareState {
+func (f *fakeShares) Report(ctx context.Context, group string, partitions []metadata.TopicPartition) []ShareState {
 	states := f.Describe(ctx, group, false, partitions)
 	for i := range states {
 		states[i].Report = "{}"
@@ -19,7 +19,7 @@ func (f *fakeShares) Report(ctx context.Context, group string, partitions []clus
 }
 
 func TestReleasedShareStatesLackOnlyTheReport(t *testing.T) {
-	shares, partitions := newFakeShares(), []cluster.TopicPartition{{}}
+	shares, partitions := newFakeShares(), []metadata.TopicPartition{{}}
 	shares.Initialize(t.Context(), "g", share.Epoch{}, partitions)
 	for want, s := range map[string]ShareStates{"{}": shares, "": struct{ ShareStates }{shares}} {
 		got := reporterOf(s).Report(t.Context(), "g", partitions)[0]

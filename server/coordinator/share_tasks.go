@@ -61,9 +61,9 @@ func (c Config) shareTimeout() time.Duration { return c.CommitTimeout / 2 }
 func (c Config) runShareTask(ctx context.Context, epoch share.Epoch, t *group.ShareTask) []*kerr.Error {
 	ctx, cancel := context.WithTimeout(ctx, c.shareTimeout())
 	defer cancel()
-	partitions := make([]cluster.TopicPartition, len(t.Partitions))
+	partitions := make([]metadata.TopicPartition, len(t.Partitions))
 	for i, p := range t.Partitions {
-		partitions[i] = cluster.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+		partitions[i] = metadata.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 	}
 	var errs []error
 	switch t.Kind {

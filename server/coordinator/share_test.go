@@ -22,7 +22,7 @@ import (
 // fakeShares plays the leaders of all partitions.
 type fakeShares struct {
 	mu      sync.Mutex
-	starts  map[string]map[cluster.TopicPartition]int64
+	starts  map[string]map[metadata.TopicPartition]int64
 	silent  bool          // calls do not return
 	err     error         // the result of every call
 	working int           // running calls
@@ -32,11 +32,12 @@ type fakeShares struct {
 }
 
 func newFakeShares() *fakeShares {
-	return &fakeShares{starts: map[string]map[cluster.TopicPartition]int64{}, fenced: -1}
+	return &fakeShares{starts: map[string]map[metadata.TopicPartition]int64{}, fenced: -1}
 }
 
 // do calls one for each partition, after a while.
-func (f *fakeShares) do(ctx context.Context, group string, epoch share.Epoch, n int, one func(starts map[cluster.TopicPartition]int64, i int) error) []error {
+func (f *fakeShares) do(ctx context.Context, group string, epoch share.Epoch, n int,
+	one func(starts map[metadata.TopicPartition]int64, i int) error) []error {
 	f.mu.Lock()
 	f.working++
 	if epoch != (share.Epoch{}) {
@@ -56,7 +57,7 @@ func (f *fakeShares) do(ctx context.Context, group string, epoch share.Epoch, n 
 	defer f.mu.Unlock()
 	f.working--
 	if f.starts[group] == nil {
-		f.starts[group] = map[cluster.TopicPartition]int64{}
+		f.starts[group] = map[metadata.TopicPartition]int64{}
 	}
 	errs := make([]error, n)
 	for i := range errs {
@@ -83,8 +84,9 @@ func (f *fakeShares) see(look func(f *fakeShares)) {
 	look(f)
 }
 
-func (f *fakeShares) Initialize(ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition) []error {
-	return f.do(ctx, group, epoch, len(partitions), func(starts map[cluster.TopicPartition]int64, i int) error {
+func (f *fakeShares) Initialize(ctx context.Context, group string, epoch share.Epoch,
+	partitions []metadata.TopicPartition) []error {
+	return f.do(ctx, group, epoch, len(partitions), func(starts map[metadata.TopicPartition]int64, i int) error {
 		if _, there := starts[partitions[i]]; !there {
 			starts[partitions[i]] = 0
 		}
@@ -92,39 +94,43 @@ func (f *fakeShares) Initialize(ctx context.Context, group string, epoch share.E
 	})
 }
 
-func (f *fakeShares) Add(ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition) []error {
+func (f *fakeShares) Add(ctx context.Context, group string, epoch share.Epoch,
+	partitions []metadata.TopicPartition) []error {
 	return f.Initialize(ctx, group, epoch, partitions)
 }
 
-func (f *fakeShares) Delete(ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition) []error {
-	return f.do(ctx, group, epoch, len(partitions), func(starts map[cluster.TopicPartition]int64, i int) error {
+func (f *fakeShares) Delete(ctx context.Context, group string, epoch share.Epoch,
+	partitions []metadata.TopicPartition) []error {
+	return f.do(ctx, group, epoch, len(partitions), func(starts map[metadata.TopicPartition]int64, i int) error {
 		delete(starts, partitions[i])
 		return nil
 	})
 }
 
 func (f *fakeShares) Alter(ctx context.Context, group string, epoch share.Epoch, starts []ShareStart) []error {
-	return f.do(ctx, group, epoch, len(starts), func(all map[cluster.TopicPartition]int64, i int) error {
+	return f.do(ctx, group, epoch, len(starts), func(all map[metadata.TopicPartition]int64, i int) error {
 		all[starts[i].TopicPartition] = starts[i].Offset
 		return nil
 	})
 }
 
-func (f *fakeShares) Describe(ctx context.Context, group string, decided bool, partitions []cluster.TopicPartition) []ShareState {
+func (f *fakeShares) Describe(ctx context.Context, group string, decided bool,
+	partitions []metadata.TopicPartition) []ShareState {
 	states := make([]ShareState, len(partitions))
-	errs := f.do(ctx, group, share.Epoch{}, len(partitions), func(starts map[cluster.TopicPartition]int64, i int) error {
-		states[i] = ShareState{Start: -1}
-		if start, there := starts[partitions[i]]; there {
-			states[i] = ShareState{Start: start, LeaderEpoch: 3, Lag: 10, InFlight: 4, Delayed: 2, DeadLettering: 1}
-			if decided {
-				states[i].Decided = []share.Range{{First: 12, Last: 15}, {First: 20, Last: 20}}
+	errs := f.do(ctx, group, share.Epoch{}, len(partitions),
+		func(starts map[metadata.TopicPartition]int64, i int) error {
+			states[i] = ShareState{Start: -1}
+			if start, there := starts[partitions[i]]; there {
+				states[i] = ShareState{Start: start, LeaderEpoch: 3, Lag: 10, InFlight: 4, Delayed: 2, DeadLettering: 1}
+				if decided {
+					states[i].Decided = []share.Range{{First: 12, Last: 15}, {First: 20, Last: 20}}
+				}
 			}
-		}
-		if partitions[i].Partition > 2 {
-			return fmt.Errorf("describe: %w", kerr.UnknownTopicOrPartition)
-		}
-		return nil
-	})
+			if partitions[i].Partition > 2 {
+				return fmt.Errorf("describe: %w", kerr.UnknownTopicOrPartition)
+			}
+			return nil
+		})
 	for i, err := range errs {
 		states[i].Err = err
 	}
@@ -367,13 +373,13 @@ func TestCommittedOfShareGroup(t *testing.T) {
 	in(t, 1, 1, func(t *testing.T, c *testCluster) {
 		c.shares.set(true, nil)
 		c.ask(1, shareHeartbeat("g", "m", 0))
-		if _, floors := c.hosts[1].Committed([]cluster.TopicID{{9}}); len(floors) != 3 || floors[2].Offset != 0 {
+		if _, floors := c.hosts[1].Committed([]metadata.TopicID{{9}}); len(floors) != 3 || floors[2].Offset != 0 {
 			t.Errorf("floors %v", floors)
 		}
 		c.shares.set(false, nil)
 		time.Sleep(2 * c.hosts[1].config.shareTimeout())
 		c.joinShare(1, "g", "m")
-		if _, floors := c.hosts[1].Committed([]cluster.TopicID{{9}}); len(floors) != 0 {
+		if _, floors := c.hosts[1].Committed([]metadata.TopicID{{9}}); len(floors) != 0 {
 			t.Errorf("floors %v", floors)
 		}
 	})

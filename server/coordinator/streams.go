@@ -92,7 +92,7 @@ func createRequest(t *group.TopicsTask) *kmsg.CreateTopicsRequest {
 			topic.ReplicationFactor = -1
 		}
 		for _, name := range slices.Sorted(maps.Keys(internal.Configs)) {
-			if name == cluster.ConfigRestore || mirroring.IsConfig(name) {
+			if name == metadata.ConfigRestore || mirroring.IsConfig(name) {
 				continue // it needs a right that nobody has checked
 			}
 			config := kmsg.NewCreateTopicsRequestTopicConfig()

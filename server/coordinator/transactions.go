@@ -114,7 +114,7 @@ func (h *Host) listTransactions(ctx context.Context, req *kmsg.ListTransactionsR
 const addFenced = 2
 
 // addOffsetsToTxn answers AddOffsetsToTxn. It adds the group's shard to the transaction, as a
-// partition of cluster.CoordinatorTopic.
+// partition of metadata.CoordinatorTopic.
 func (h *Host) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
 	shard := h.Shard(req.Group)
 	if shard < 0 {
@@ -122,7 +122,7 @@ func (h *Host) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnReq
 	}
 	errs := h.AddPartitions(ctx, AddPartitions{
 		TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, Epoch: req.ProducerEpoch,
-		Partitions: []cluster.TopicPartition{{Topic: cluster.CoordinatorTopic, Partition: shard}},
+		Partitions: []metadata.TopicPartition{{Topic: metadata.CoordinatorTopic, Partition: shard}},
 		Metadata:   h.config.Image().Version,
 	})
 	resp := req.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)

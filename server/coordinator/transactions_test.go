@@ -297,7 +297,8 @@ func TestProducerIDsComeFirst(t *testing.T) {
 		resp := c.hosts[1].Handle(over, group.Client{}, req).(*kmsg.InitProducerIDResponse)
 		wantCode(t, "client that is gone", resp.ErrorCode, kerr.CoordinatorNotAvailable)
 		errs := c.hosts[1].AddPartitions(over, AddPartitions{
-			TransactionalID: "tx", ProducerID: 5000, Partitions: []cluster.TopicPartition{{Topic: cluster.TopicID{9}}},
+			TransactionalID: "tx", ProducerID: 5000,
+			Partitions: []metadata.TopicPartition{{Topic: metadata.TopicID{9}}},
 		})
 		if !errors.Is(errs[0], kerr.CoordinatorNotAvailable) && !errors.Is(errs[0], kerr.InvalidProducerIDMapping) {
 			t.Errorf("%v", errs)

@@ -1,4 +1,4 @@
-package cluster
+package metadata
 
 import "net/netip"
 

@@ -1,11 +1,11 @@
-// Package cluster holds the cluster metadata as a pure state machine. An Image is an immutable
+// Package metadata holds the cluster metadata as a pure state machine. An Image is an immutable
 // snapshot of brokers, topics, partitions and configs. Records change it. A Decider answers a
 // request about an Image with records and a response.
 //
 // The records of a decision go through the Raft group of the metadata as one entry. Every broker's
 // Machine applies them to its Image, without clock, randomness or I/O, so all brokers have equal
 // images. The formats of entries and snapshots are described in FORMAT.md.
-package cluster
+package metadata
 
 import (
 	"cmp"

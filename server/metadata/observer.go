@@ -1,4 +1,4 @@
-package cluster
+package metadata
 
 // Observer learns of each new image of a Machine before any reader of the Machine does. Watch cannot
 // serve that purpose: it skips images, so it misses a user who is deleted and created again. The

@@ -1,4 +1,4 @@
-package cluster
+package metadata
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -1,4 +1,4 @@
-package cluster
+package metadata
 
 // The SCRAM mechanisms, with Kafka's numbers.
 const (

@@ -1,4 +1,4 @@
-package cluster
+package metadata
 
 // Secret is data that must not be shown. As text it is always "[hidden]", so it cannot get into a
 // log or an error message by accident.

@@ -106,7 +106,7 @@ func (p *Partition) retentionPoint(age time.Duration, bytes int64, now time.Time
 
 // ArchiveOnly returns the bytes of a partition that the archive has and the local replica lacks. ok
 // is false if there is no such replica, or its log cannot be read.
-func (m *Manager) ArchiveOnly(topic cluster.TopicID, partition int32) (bytes int64, ok bool) {
+func (m *Manager) ArchiveOnly(topic metadata.TopicID, partition int32) (bytes int64, ok bool) {
 	r := m.lookup(raft.GroupID{Topic: topic, Partition: partition})
 	if r == nil || r.partition == nil {
 		return 0, r != nil
@@ -153,7 +153,7 @@ func (m *Manager) asLeader(r *localReplica) (_ replica.Leader, leads bool) {
 	if r.partition != nil {
 		leader.Name, leader.View = r.partition.name(), r.partition.archiveView
 	} else {
-		leader.Name = fmt.Sprintf("%s-%d", cluster.OffsetsTopic, r.shard)
+		leader.Name = fmt.Sprintf("%s-%d", metadata.OffsetsTopic, r.shard)
 	}
 	return leader, true
 }

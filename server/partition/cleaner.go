@@ -32,7 +32,7 @@ type CleanerStats struct {
 // cleaner also makes these decisions.
 type cleaner struct {
 	m      *Manager
-	config atomic.Pointer[cluster.CleanerConfig]
+	config atomic.Pointer[metadata.CleanerConfig]
 	// wake ends the pause of work, decideNow that of decide, and reclaimDue that of reclaimAll.
 	wake, decideNow, reclaimDue chan struct{}
 	threads                     *semaphore
@@ -43,7 +43,7 @@ type cleaner struct {
 }
 
 func newCleaner(m *Manager) *cleaner {
-	config := m.Resolver.CleanerConfig(cluster.NewImage())
+	config := m.Resolver.CleanerConfig(metadata.NewImage())
 	c := &cleaner{
 		m: m, wake: make(chan struct{}, 1), decideNow: make(chan struct{}, 1), reclaimDue: make(chan struct{}, 1),
 		threads: newSemaphore(config.Threads), pace: timers.NewPacer(config.BytesPerSecond),
@@ -54,7 +54,7 @@ func newCleaner(m *Manager) *cleaner {
 
 // configure applies a changed configuration. It changes the number and the rate of running
 // compactions, too, but not their memory.
-func (c *cleaner) configure(config cluster.CleanerConfig) {
+func (c *cleaner) configure(config metadata.CleanerConfig) {
 	if config == *c.config.Load() {
 		return
 	}
@@ -151,7 +151,7 @@ func notify(signal chan<- struct{}) {
 // buffer returns the memory in bytes for one compaction.
 func (c *cleaner) buffer() int64 {
 	config := c.config.Load()
-	return max(config.Buffer/int64(max(config.Threads, 1)), cluster.MinCleanerBuffer)
+	return max(config.Buffer/int64(max(config.Threads, 1)), metadata.MinCleanerBuffer)
 }
 
 // due returns the replicas whose log is not yet compacted as far as decided. The one with the most

@@ -44,7 +44,7 @@ func TestCleanerConfigsTakeEffect(t *testing.T) {
 	f.setBrokerConfig("log.cleaner.dedupe.buffer.size", strconv.Itoa(8<<20))
 	f.setBrokerConfig("log.cleaner.threads", "4")
 	f.setBrokerConfig("log.cleaner.io.max.bytes.per.second", "1E3")
-	want := cluster.CleanerConfig{Threads: 4, Buffer: 8 << 20, Backoff: 15 * time.Second, BytesPerSecond: 1000}
+	want := metadata.CleanerConfig{Threads: 4, Buffer: 8 << 20, Backoff: 15 * time.Second, BytesPerSecond: 1000}
 	if got := *c.config.Load(); got != want {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
@@ -52,7 +52,7 @@ func TestCleanerConfigsTakeEffect(t *testing.T) {
 		t.Errorf("buffer %d, threads %d, rate %v", c.buffer(), c.threads.size, c.pace.Rate())
 	}
 	f.setBrokerConfig("log.cleaner.threads", "64")
-	if c.buffer() != cluster.MinCleanerBuffer {
+	if c.buffer() != metadata.MinCleanerBuffer {
 		t.Errorf("a buffer of %d bytes", c.buffer())
 	}
 }

@@ -84,7 +84,7 @@ func (p *Partition) decisionSettled() bool {
 }
 
 // worthwhile says whether the dirty part of the log is large enough, or old enough, to compact.
-func worthwhile(c *cluster.TopicConfig, d *log.Dirty, now time.Time) bool {
+func worthwhile(c *metadata.TopicConfig, d *log.Dirty, now time.Time) bool {
 	if d.Ratio() > c.MinCleanableDirtyRatio {
 		return true
 	}

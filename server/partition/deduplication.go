@@ -91,13 +91,13 @@ func (p *Partition) deduplicated() (*deduplication, error) {
 }
 
 // fits says whether d is for this term and configuration, and was not given up. d may be nil.
-func (d *deduplication) fits(l raft.Leadership, c *cluster.TopicConfig) bool {
+func (d *deduplication) fits(l raft.Leadership, c *metadata.TopicConfig) bool {
 	return d != nil && d.term == l && d.content == c.DeduplicateContent && d.untilDone == c.DeduplicateUntilDone &&
 		d.recent.window == c.DeduplicationWindowMs
 }
 
 // beginReading returns a deduplication whose ids are being read. The caller holds p.mu.
-func (p *Partition) beginReading(l raft.Leadership, c *cluster.TopicConfig) *deduplication {
+func (p *Partition) beginReading(l raft.Leadership, c *metadata.TopicConfig) *deduplication {
 	d := &deduplication{
 		term: l, content: c.DeduplicateContent, read: make(chan struct{}), proposed: map[recordID]recordRef{},
 		recent:    recentIDs{window: c.DeduplicationWindowMs, memory: p.accounts.ids},

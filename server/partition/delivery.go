@@ -26,7 +26,9 @@ import (
 type DeadLetters interface {
 	// WriteDeadLetters returns when the records are committed. If it fails, the first written
 	// records are committed. from is the partition that the records come from: their order is kept.
-	WriteDeadLetters(ctx context.Context, topic string, from cluster.TopicPartition, records []batch.Record) (written int, err error)
+	WriteDeadLetters(
+		ctx context.Context, topic string, from metadata.TopicPartition, records []batch.Record,
+	) (written int, err error)
 }
 
 // Delivery returns the part of the replica that delivers records to share groups.
@@ -42,11 +44,9 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 			return m.DeadLetters.WriteDeadLetters(ctx, topic, p.TopicPartition(), records)
 		},
 		Now: p.correctNow, Logger: m.Logger, Turns: &m.filters,
-		JobsLevel: func() bool { return p.image().Feature(cluster.FeatureQueue) >= cluster.JobsLevel }, ReceivedBefore: p.receivedBefore,
-		FreedBelow: func() log.Offset { return p.reclaimState().reached },
-		CaughtUp:   m.caughtUp.Load,
-		Bounds:     m.Bounds,
-		Indexes:    m.ledgers.indexes,
+		JobsLevel:      func() bool { return p.image().Feature(metadata.FeatureQueue) >= metadata.JobsLevel },
+		ReceivedBefore: p.receivedBefore, FreedBelow: func() log.Offset { return p.reclaimState().reached },
+		CaughtUp: m.caughtUp.Load, Bounds: m.Bounds, Indexes: m.ledgers.indexes,
 
 		ClockAgreed:  m.ClockAgreed,
 		WorkerErrors: m.ledgers.workerErrors,
@@ -61,8 +61,8 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 	config := delivery.GroupConfig{
 		Policy: share.Policy{
 			LockMs: c.LockDuration.Milliseconds(), DeliveryLimit: c.DeliveryLimit, MaxLocks: c.MaxLocks,
-			Renew: c.Renew, Ordered: c.KeyOrder, KeepFirst: image.Feature(cluster.FeatureQueue) >= 2,
-			Marks: image.Feature(cluster.FeatureQueue) >= queueing.MarksLevel,
+			Renew: c.Renew, Ordered: c.KeyOrder, KeepFirst: image.Feature(metadata.FeatureQueue) >= 2,
+			Marks: image.Feature(metadata.FeatureQueue) >= queueing.MarksLevel,
 		},
 		ReadCommitted:   c.ReadCommitted,
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,

@@ -79,7 +79,7 @@ func TestExclusiveQueueNeedsNoFsync(t *testing.T) {
 
 	known, err := f.host.Known()
 	f.must(err)
-	f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
 	if n := disk.Count(vfs.OpSync).Ops + disk.Count(vfs.OpSyncDir).Ops; n > 0 || len(known) > 0 {
 		t.Errorf("%d fsyncs, and terms of %v", n, known)
 	}

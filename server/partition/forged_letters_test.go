@@ -18,11 +18,11 @@ import (
 // validateAs validates records for a client that may write only to the topic own.
 func validateAs(t *testing.T, records []batch.Record, o batch.BuildOptions) (sent, stored batch.Batch, err error) {
 	t.Helper()
-	p := &Partition{slots: make(chan struct{}, 1), now: time.Now, resolver: cluster.NewResolver(new(config.Default()))}
-	image := cluster.NewImage()
-	image.TopicsByName["pay"] = &cluster.Topic{Name: "pay", Configs: map[string]string{"cleanup.policy": "ack"}}
-	p.image = func() *cluster.Image { return image }
-	p.config.Store(&cluster.TopicConfig{CleanupAck: true})
+	p := &Partition{slots: make(chan struct{}, 1), now: time.Now, resolver: metadata.NewResolver(new(config.Default()))}
+	image := metadata.NewImage()
+	image.TopicsByName["pay"] = &metadata.Topic{Name: "pay", Configs: map[string]string{"cleanup.policy": "ack"}}
+	p.image = func() *metadata.Image { return image }
+	p.config.Store(&metadata.TopicConfig{CleanupAck: true})
 	if sent, err = batch.BuildRecords(records, o); err != nil {
 		t.Fatal(err)
 	}

@@ -149,7 +149,7 @@ func (p *Partition) reportFindings(in *inspector, h *batch.Header, client string
 		p.warn("share groups ignore balsa.delay.ms, balsa.deliver.at and balsa.priority in a topic that is no queue",
 			"client", client)
 	case in.invalid.total == 0:
-	case c.IgnoreInvalidHeaders, p.image().Feature(cluster.FeatureQueue) < cluster.PauseLevel:
+	case c.IgnoreInvalidHeaders, p.image().Feature(metadata.FeatureQueue) < metadata.PauseLevel:
 		// An upgrade alone must not stop a producer.
 		p.warn("storing messages whose delay or priority is invalid", "client", client,
 			"problem", in.invalid.Records[0].Message)

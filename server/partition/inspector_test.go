@@ -36,7 +36,7 @@ func (f *fixture) sendFrom(codec batch.Codec, records ...batch.Record) (logged s
 
 func TestQueueRefusesAnInvalidDelay(t *testing.T) {
 	f := newQueue(t, nil, nil)
-	f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel
+	f.image.Features[metadata.FeatureQueue] = metadata.PauseLevel
 	for i, codec := range []batch.Codec{batch.CodecNone, batch.CodecGzip} {
 		logged, err := f.sendFrom(codec, value("a"), headed("balsa.delay.ms", "24h"), headed("balsa.delay.ms", "5"))
 		refused, ok := errors.AsType[*RecordErrors](err)
@@ -65,7 +65,7 @@ func TestHeadersThatAreOnlyLogged(t *testing.T) {
 	} {
 		record := headed(c.name, c.value)
 		f := newQueue(t, c.configs, nil)
-		f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel
+		f.image.Features[metadata.FeatureQueue] = metadata.PauseLevel
 		record.Timestamp = f.clock().UnixMilli()
 		if logged, err := f.sendFrom(batch.CodecNone, record); err != nil || !strings.Contains(logged, c.logged) {
 			t.Errorf("%s=%s: %v, logged %q", c.name, c.value, err, logged)
@@ -99,7 +99,7 @@ func TestFifoNameWithoutItsRulesIsLogged(t *testing.T) {
 
 func TestDeadLetterKeepsAnInvalidPriority(t *testing.T) {
 	f := newQueue(t, nil, nil)
-	f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel
+	f.image.Features[metadata.FeatureQueue] = metadata.PauseLevel
 	b, err := batch.BuildRecords([]batch.Record{headed("balsa.priority", "urgent")}, batch.BuildOptions{})
 	f.must(err)
 	a, err := f.partition().ProduceDeadLetters(b)
@@ -120,7 +120,7 @@ func TestMisplacedKeys(t *testing.T) {
 	} {
 		f := newQueue(t, nil, c.group)
 		topic := f.image.Topics[topicID]
-		topic.Partitions = append(topic.Partitions, cluster.Partition{Replicas: []raft.NodeID{2}})
+		topic.Partitions = append(topic.Partitions, metadata.Partition{Replicas: []raft.NodeID{2}})
 		// With two partitions, murmur2 puts "a" into partition 0 and "d" into partition 1.
 		run := batch.Record{Key: []byte("d"), Headers: []batch.RecordHeader{{Key: []byte("balsa.schedule.name")}}}
 		logged, err := f.sendFrom(batch.CodecZstd, batch.Record{Key: []byte("a")}, run, batch.Record{Key: []byte("d")})
@@ -138,7 +138,7 @@ func TestMisplacedKeys(t *testing.T) {
 
 func TestAnUpgradeAloneRefusesNoHeader(t *testing.T) {
 	f := newQueue(t, nil, nil)
-	f.image.Features[cluster.FeatureQueue] = cluster.JobsLevel
+	f.image.Features[metadata.FeatureQueue] = metadata.JobsLevel
 	f.enqueue(batch.Record{Value: []byte("v"), Headers: []batch.RecordHeader{{Key: []byte("balsa.priority"), Value: []byte("9")}}})
 	f.want("stored", f.receive("m", 1), "v/1")
 }

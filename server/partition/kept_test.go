@@ -8,7 +8,7 @@ import (
 )
 
 // restartWith starts the node with an image, as the server does.
-func (f *fixture) restartWith(image *cluster.Image) {
+func (f *fixture) restartWith(image *metadata.Image) {
 	f.t.Helper()
 	f.stop()
 	f.image = image
@@ -18,17 +18,17 @@ func (f *fixture) restartWith(image *cluster.Image) {
 }
 
 func TestUnexplainedLogIsKept(t *testing.T) {
-	elsewhere := cluster.Topic{ID: topicID, Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{2}}}}
-	for name, older := range map[string][]cluster.Record{
+	elsewhere := metadata.Topic{ID: topicID, Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{2}}}}
+	for name, older := range map[string][]metadata.Record{
 		"the metadata lacks the topic": nil,
-		"the metadata lacks the move":  {cluster.TopicCreated{Topic: elsewhere}},
+		"the metadata lacks the move":  {metadata.TopicCreated{Topic: elsewhere}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, nil)
 			_, err := f.produce(records(t, -1, -1, -1, "x"))
 			f.must(err)
 			right := f.image
-			f.restartWith(cluster.NewImage().Apply(99, older))
+			f.restartWith(metadata.NewImage().Apply(99, older))
 			f.manager.retryRemovals()
 			if kept := f.manager.KeptLogs(); len(kept) != 1 || kept[0].Bytes == 0 {
 				t.Errorf("kept logs: %v", kept)
@@ -46,7 +46,7 @@ func TestUnexplainedLogIsKept(t *testing.T) {
 
 func TestKeptLogThatIsDeletedByHandIsForgotten(t *testing.T) {
 	f := newFixture(t, nil)
-	f.restartWith(cluster.NewImage())
+	f.restartWith(metadata.NewImage())
 	f.must(f.fs.RemoveAll(f.manager.KeptLogs()[0].Dir))
 	if !f.manager.keptChanged() {
 		t.Error("the deletion is not noticed")
@@ -58,12 +58,12 @@ func TestKeptLogThatIsDeletedByHandIsForgotten(t *testing.T) {
 
 // The node never sees the entry of the removal, only a later snapshot.
 func TestRemovalInASnapshotFreesTheSpace(t *testing.T) {
-	moved := cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1}
-	for _, r := range []cluster.Record{
-		cluster.TopicDeleted{ID: topicID}, cluster.PartitionChanged{Topic: topicID, Partition: moved},
+	moved := metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1}
+	for _, r := range []metadata.Record{
+		metadata.TopicDeleted{ID: topicID}, metadata.PartitionChanged{Topic: topicID, Partition: moved},
 	} {
 		f := newFixture(t, nil)
-		image, err := cluster.RestoreImage(f.image.Apply(1, []cluster.Record{r}).Snapshot())
+		image, err := metadata.RestoreImage(f.image.Apply(1, []metadata.Record{r}).Snapshot())
 		f.must(err)
 		if f.restartWith(image); len(f.onDisk()) > 0 {
 			t.Errorf("%T: left on disk: %v", r, f.onDisk())
@@ -74,12 +74,12 @@ func TestRemovalInASnapshotFreesTheSpace(t *testing.T) {
 // The metadata may be a copy from before the replica has moved back.
 func TestMovedLogStaysUntilAnotherReplicaLeads(t *testing.T) {
 	f := newFixture(t, nil)
-	moved := cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1}
+	moved := metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1}
 	f.stop()
-	f.image = f.image.Apply(99, []cluster.Record{cluster.PartitionChanged{Topic: topicID, Partition: moved}})
+	f.image = f.image.Apply(99, []metadata.Record{metadata.PartitionChanged{Topic: topicID, Partition: moved}})
 	f.start()
 	var leader raft.NodeID
-	f.manager.Leader = func(cluster.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: leader} }
+	f.manager.Leader = func(metadata.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: leader} }
 	for _, leader = range []raft.NodeID{raft.NoNode, 1} {
 		f.must(f.manager.RemoveOrphans(f.image))
 		if len(f.onDisk()) == 0 || len(f.manager.KeptLogs()) != 1 || f.manager.keptChanged() {
@@ -95,11 +95,11 @@ func TestMovedLogStaysUntilAnotherReplicaLeads(t *testing.T) {
 }
 
 func TestRunningNodeKeepsALogThatTheMetadataLoses(t *testing.T) {
-	elsewhere := cluster.Topic{ID: topicID, Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{2}}}}
-	for _, older := range [][]cluster.Record{nil, {cluster.TopicCreated{Topic: elsewhere}}} {
+	elsewhere := metadata.Topic{ID: topicID, Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{2}}}}
+	for _, older := range [][]metadata.Record{nil, {metadata.TopicCreated{Topic: elsewhere}}} {
 		f := newFixture(t, nil)
 		f.must(f.manager.RemoveOrphans(f.image))
-		f.manager.Sync(cluster.NewImage().Apply(99, older))
+		f.manager.Sync(metadata.NewImage().Apply(99, older))
 		if len(f.onDisk()) == 0 || len(f.manager.KeptLogs()) != 1 || len(f.manager.Groups()) > 0 {
 			t.Errorf("%v: on disk %v, kept logs %v", older, f.onDisk(), f.manager.KeptLogs())
 		}

@@ -21,7 +21,7 @@ func TestRevokedRightDoesNotWaitForSync(t *testing.T) {
 	revoked := *f.image
 	revoked.Version++
 	m := &Manager{ManagerConfig: f.manager.ManagerConfig}
-	m.Verdict = func(image *cluster.Image, _, _ string) owner.Verdict {
+	m.Verdict = func(image *metadata.Image, _, _ string) owner.Verdict {
 		return owner.Verdict{Dormant: image == &revoked}
 	}
 	engine := m.newDelivery(f.partition())
@@ -47,7 +47,7 @@ func TestPlacementDoesNotWaitForSync(t *testing.T) {
 	f := newFixture(t, nil)
 	p := f.partition()
 	f.must(p.ShareInitialize(t.Context(), "g", share.Epoch{Shard: 1, Term: 1, Number: 1}))
-	f.configureAheadOfSync("share.ordering", cluster.OrderingKey)
+	f.configureAheadOfSync("share.ordering", metadata.OrderingKey)
 	if !p.placementAt(f.clock()).keys {
 		t.Error("keys may go to any partition until the next Sync")
 	}
@@ -57,8 +57,8 @@ func TestPlacementDoesNotWaitForSync(t *testing.T) {
 func TestStartInANewQueueDoesNotWaitForSync(t *testing.T) {
 	f := newFixture(t, nil)
 	f.put("key", "value")
-	f.latest.Store(f.image.Apply(f.image.Version+1, []cluster.Record{
-		cluster.ConfigChanged{Scope: cluster.ScopeTopic, Topic: topicID, Key: "cleanup.policy", Value: new("ack")},
+	f.latest.Store(f.image.Apply(f.image.Version+1, []metadata.Record{
+		metadata.ConfigChanged{Scope: metadata.ScopeTopic, Topic: topicID, Key: "cleanup.policy", Value: new("ack")},
 	}))
 	if start, err := f.partition().initialShareStart("g"); start != 0 || err != nil {
 		t.Errorf("the group starts at %d: %v; want 0", start, err)

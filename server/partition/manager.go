@@ -52,7 +52,7 @@ type ManagerConfig struct {
 	Budget         *throttle.Disk   // nil: background work does not yield to appends
 	Host           *raft.Host
 	Call           peer.CallFunc // nil: Host.Call, which sends no basis
-	Resolver       *cluster.Resolver
+	Resolver       *metadata.Resolver
 	Shards         Shards
 	DeadLetters    DeadLetters
 	Logger         *slog.Logger
@@ -69,12 +69,12 @@ type ManagerConfig struct {
 	// replica. It must not block. A broker passes it on to leadership.Table.Changed.
 	OnLeadership func(raft.GroupID, raft.Leadership)
 	// Leader returns the last known leader of a partition. Nil: each partition counts as led.
-	Leader func(topic cluster.TopicID, partition int32) raft.Leadership
+	Leader func(topic metadata.TopicID, partition int32) raft.Leadership
 	// Verdict returns the broker's rights for a share group on a topic. Nil: it has all.
-	Verdict func(image *cluster.Image, group, topic string) owner.Verdict
+	Verdict func(image *metadata.Image, group, topic string) owner.Verdict
 	// Latest returns the node's newest metadata. Sync may be seconds behind while it opens replicas, but
 	// the rights and configs of share groups must apply at once.
-	Latest func() *cluster.Image
+	Latest func() *metadata.Image
 	// Stale says whether even Latest may be outdated, as after a start or an isolation. Meanwhile
 	// leaders make no decisions about retention and compaction, and keep acknowledged records.
 	Stale func() bool
@@ -86,10 +86,10 @@ type ManagerConfig struct {
 	Bounds *bounds.Guard
 	// Archive reads archived segments. Nil: this node has no archive.
 	Archive *cache.Cache
-	// Restore is called before a new replica of a topic with a cluster.RestoreOrder is opened, if
+	// Restore is called before a new replica of a topic with a metadata.RestoreOrder is opened, if
 	// this node founds its group. It returns nil when the replica's log is in dir, and ErrRestoring
 	// until then. It must not wait. Nil: this node has no archive.
-	Restore func(t *cluster.Topic, partition int32, dir string) error
+	Restore func(t *metadata.Topic, partition int32, dir string) error
 }
 
 // Manager holds the replicas of one node. It opens, configures, closes and deletes them as the
@@ -104,7 +104,7 @@ type Manager struct {
 	filters delivery.Turns // for the costly filters of share groups
 	ledgers ledgers
 	feed    replica.Feed
-	image   atomic.Pointer[cluster.Image]
+	image   atomic.Pointer[metadata.Image]
 
 	syncing sync.Mutex // held while replicas are opened or removed; guards the next four fields
 	closed  bool
@@ -151,7 +151,7 @@ func NewManager(c ManagerConfig) (*Manager, error) {
 		suspects: suspects{ids: map[raft.GroupID]struct{}{}},
 	}
 	m.cleaner, m.evictor.Evict = newCleaner(m), m.evictProducers
-	m.image.Store(cluster.NewImage())
+	m.image.Store(metadata.NewImage())
 	if err := c.FS.MkdirAll(m.logsDir); err != nil {
 		return nil, fmt.Errorf("create %s: %w", m.logsDir, err)
 	}
@@ -167,7 +167,7 @@ func NewManager(c ManagerConfig) (*Manager, error) {
 // Get returns the local replica of a partition. Errors: UNKNOWN_TOPIC_OR_PARTITION if there is no
 // such partition, NOT_LEADER_OR_FOLLOWER if it has no replica on this node, KAFKA_STORAGE_ERROR if
 // the replica was set aside.
-func (m *Manager) Get(topic cluster.TopicID, partition int32) (*Partition, error) {
+func (m *Manager) Get(topic metadata.TopicID, partition int32) (*Partition, error) {
 	id := raft.GroupID{Topic: topic, Partition: partition}
 	m.mu.RLock()
 	r, reason := m.replicas[id], m.aside[id].reason
@@ -179,7 +179,7 @@ func (m *Manager) Get(topic cluster.TopicID, partition int32) (*Partition, error
 		return nil, fmt.Errorf("%w: %w", kerr.KafkaStorageError, reason)
 	}
 	t := m.image.Load().Topics[topic]
-	if t == nil || topic == cluster.CoordinatorTopic || partition < 0 || int(partition) >= len(t.Partitions) {
+	if t == nil || topic == metadata.CoordinatorTopic || partition < 0 || int(partition) >= len(t.Partitions) {
 		return nil, kerr.UnknownTopicOrPartition
 	}
 	return nil, kerr.NotLeaderForPartition
@@ -187,7 +187,7 @@ func (m *Manager) Get(topic cluster.TopicID, partition int32) (*Partition, error
 
 // Size returns the bytes on disk of the local replica of a partition or coordinator shard. ok is
 // false if there is none.
-func (m *Manager) Size(topic cluster.TopicID, partition int32) (bytes int64, ok bool) {
+func (m *Manager) Size(topic metadata.TopicID, partition int32) (bytes int64, ok bool) {
 	r := m.lookup(raft.GroupID{Topic: topic, Partition: partition})
 	if r == nil {
 		return 0, false
@@ -225,7 +225,7 @@ func (m *Manager) Group(id raft.GroupID) *raft.Group {
 }
 
 // Hurry says that a client waits for the leader of a partition, see raft.Group.Hurry.
-func (m *Manager) Hurry(topic cluster.TopicID, partition int32) {
+func (m *Manager) Hurry(topic metadata.TopicID, partition int32) {
 	if g := m.Group(raft.GroupID{Topic: topic, Partition: partition}); g != nil {
 		g.Hurry()
 	}

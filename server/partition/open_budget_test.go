@@ -74,11 +74,11 @@ func TestNewReplicasPauseWhileClientsWrite(t *testing.T) {
 
 // createTopic creates a topic, and checks that its replicas are open.
 func (f *fixture) createTopic(partitions int) {
-	topic := cluster.Topic{ID: cluster.TopicID{8}, Name: "new"}
+	topic := metadata.Topic{ID: metadata.TopicID{8}, Name: "new"}
 	for range partitions {
-		topic.Partitions = append(topic.Partitions, cluster.Partition{Replicas: []raft.NodeID{1}})
+		topic.Partitions = append(topic.Partitions, metadata.Partition{Replicas: []raft.NodeID{1}})
 	}
-	f.manager.Sync(f.image.Apply(f.image.Version+1, []cluster.Record{cluster.TopicCreated{Topic: topic}}))
+	f.manager.Sync(f.image.Apply(f.image.Version+1, []metadata.Record{metadata.TopicCreated{Topic: topic}}))
 	for n := range partitions {
 		if _, err := f.manager.Get(topic.ID, int32(n)); err != nil {
 			f.t.Errorf("partition %d is not open: %v", n, err)

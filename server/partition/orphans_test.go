@@ -15,13 +15,13 @@ import (
 // lack a topic, whose records would then be deleted.
 func TestOrphansAreJudgedByTheNewestImage(t *testing.T) {
 	const node = raft.NodeID(1)
-	topic := &cluster.Topic{
-		ID: cluster.TopicID{7}, Name: "kept", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{node}}},
+	topic := &metadata.Topic{
+		ID: metadata.TopicID{7}, Name: "kept", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{node}}},
 	}
-	older, newer := cluster.NewImage(), cluster.NewImage()
+	older, newer := metadata.NewImage(), metadata.NewImage()
 	older.Version, newer.Version = 3, 4
 	newer.Topics[topic.ID] = topic
-	for name, c := range map[string]struct{ synced, given *cluster.Image }{
+	for name, c := range map[string]struct{ synced, given *metadata.Image }{
 		"synced lags behind": {older, newer},
 		"given lags behind":  {newer, older},
 	} {
@@ -58,7 +58,7 @@ func TestSyncIgnoresAnOlderImage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	older, newer := cluster.NewImage(), cluster.NewImage()
+	older, newer := metadata.NewImage(), metadata.NewImage()
 	older.Version, newer.Version = 3, 4
 	m.Sync(newer)
 	m.Sync(older)
@@ -67,7 +67,7 @@ func TestSyncIgnoresAnOlderImage(t *testing.T) {
 	}
 }
 
-func defaults() *cluster.Resolver {
+func defaults() *metadata.Resolver {
 	c := config.Default()
-	return cluster.NewResolver(&c)
+	return metadata.NewResolver(&c)
 }

@@ -29,12 +29,12 @@ type Partition struct {
 
 	now          func() time.Time
 	logger       *slog.Logger
-	image        func() *cluster.Image
-	resolver     *cluster.Resolver
+	image        func() *metadata.Image
+	resolver     *metadata.Resolver
 	plog         *log.Log
 	group        atomic.Pointer[raft.Group]
 	machine      *machine
-	config       atomic.Pointer[cluster.TopicConfig]
+	config       atomic.Pointer[metadata.TopicConfig]
 	configured   atomic.Uint64 // how often config was set
 	queueSegment int64         // the largest segment in bytes while the topic is a queue
 	// recompress implements compression.type. It is nil if batches are stored as their producers
@@ -46,7 +46,7 @@ type Partition struct {
 	isRegistryLog   bool
 	phase           atomic.Uint32 // the mirroring.Phase of the machine, for writers
 
-	currentConfig func() (*cluster.TopicConfig, bool) // see Manager.currentConfig
+	currentConfig func() (*metadata.TopicConfig, bool) // see Manager.currentConfig
 	mayDelete     timers.Agreement
 	correctTime   func(time.Time) time.Time // see ManagerConfig.CorrectTime
 
@@ -97,8 +97,8 @@ type Partition struct {
 }
 
 // TopicPartition returns the topic's id and the partition's number.
-func (p *Partition) TopicPartition() cluster.TopicPartition {
-	return cluster.TopicPartition{Topic: p.ID.Topic, Partition: p.ID.Partition}
+func (p *Partition) TopicPartition() metadata.TopicPartition {
+	return metadata.TopicPartition{Topic: p.ID.Topic, Partition: p.ID.Partition}
 }
 
 func (p *Partition) highWatermark() log.Offset  { return log.Offset(p.hw.Load()) }
@@ -207,7 +207,7 @@ func (p *Partition) Elected() bool {
 func (p *Partition) MinInsyncReplicas() int { return p.config.Load().MinInsyncReplicas }
 
 // SetConfig applies a changed topic configuration.
-func (p *Partition) SetConfig(c cluster.TopicConfig) {
+func (p *Partition) SetConfig(c metadata.TopicConfig) {
 	old := p.config.Swap(&c)
 	p.configured.Add(1)
 	if old == nil || old.Compression != c.Compression || old.CompressionLevel != c.CompressionLevel {

@@ -30,8 +30,8 @@ type fixture struct {
 	dir     string
 	host    *raft.Host
 	manager *Manager
-	image   *cluster.Image
-	latest  atomic.Pointer[cluster.Image] // ahead of Sync, if it has the topic
+	image   *metadata.Image
+	latest  atomic.Pointer[metadata.Image] // ahead of Sync, if it has the topic
 	stale   atomic.Bool
 	ahead   atomic.Int64 // by how much the other nodes find its clock ahead, in nanoseconds
 	mu      sync.Mutex
@@ -41,18 +41,18 @@ type fixture struct {
 	keyRecords int // how many records of one key receive takes; 0: one
 }
 
-var topicID = cluster.TopicID{7}
+var topicID = metadata.TopicID{7}
 
 func newFixture(t testing.TB, configs map[string]string) *fixture {
 	t.Helper()
 	f := &fixture{t: t, fs: vfs.NewMem(), dir: t.TempDir(), now: time.Unix(1_700_000_000, 0)}
-	image := cluster.NewImage()
-	topic := &cluster.Topic{
-		ID: topicID, Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1}}}, Configs: configs,
+	image := metadata.NewImage()
+	topic := &metadata.Topic{
+		ID: topicID, Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}}, Configs: configs,
 	}
 	image.Topics[topic.ID], image.TopicsByName[topic.Name] = topic, topic
 	f.image = image
-	f.latest.Store(cluster.NewImage())
+	f.latest.Store(metadata.NewImage())
 	f.start()
 	t.Cleanup(f.stop)
 	return f
@@ -82,7 +82,7 @@ func (f *fixture) start() {
 	}
 	f.host = host
 	f.manager, err = NewManager(ManagerConfig{
-		Node: 1, Dir: "data", FS: f.fs, Syncer: raft.NewSyncer(4), Host: host, Resolver: cluster.NewResolver(&c),
+		Node: 1, Dir: "data", FS: f.fs, Syncer: raft.NewSyncer(4), Host: host, Resolver: metadata.NewResolver(&c),
 		Logger: slog.New(slog.DiscardHandler), Now: f.clock, RetentionCheck: time.Minute, Latest: f.latest.Load,
 		Stale: f.stale.Load, ClockAgreed: func(time.Time) bool { return f.ahead.Load() == 0 },
 		MayDelete:   func(time.Time) bool { return f.ahead.Load() == 0 },
@@ -479,7 +479,7 @@ func TestDeletedTopicLeavesNothing(t *testing.T) {
 	if err := f.manager.RemoveOrphans(f.image); err != nil {
 		t.Fatal(err)
 	}
-	f.image = f.image.Apply(99, []cluster.Record{cluster.TopicDeleted{ID: topicID}})
+	f.image = f.image.Apply(99, []metadata.Record{metadata.TopicDeleted{ID: topicID}})
 	f.manager.Sync(f.image)
 	if _, err := f.manager.Get(topicID, 0); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.Errorf("a deleted partition: %v", err)

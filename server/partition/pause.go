@@ -9,8 +9,8 @@ import (
 // wakeResumed wakes the waiting fetches of the groups whose pause or reservation may have ended between
 // two images. They would otherwise wait for the next record, the next sweep or their timeout. It returns
 // the number of partitions that it looked at.
-func (m *Manager) wakeResumed(before, after *cluster.Image) (looked int) {
-	groups, _ := cluster.ChangedNames(before, after)
+func (m *Manager) wakeResumed(before, after *metadata.Image) (looked int) {
+	groups, _ := metadata.ChangedNames(before, after)
 	for _, group := range groups {
 		if before.Routing != after.Routing {
 			for _, p := range m.readByConsumers(after, group) {
@@ -29,8 +29,8 @@ func (m *Manager) wakeResumed(before, after *cluster.Image) (looked int) {
 }
 
 // readByConsumers returns the local replicas of a queue and of its subscriptions.
-func (m *Manager) readByConsumers(image *cluster.Image, queue string) (local []*Partition) {
-	topics := []*cluster.Topic{image.TopicsByName[queue]}
+func (m *Manager) readByConsumers(image *metadata.Image, queue string) (local []*Partition) {
+	topics := []*metadata.Topic{image.TopicsByName[queue]}
 	for name := range image.Subscriptions(queue) {
 		topics = append(topics, image.TopicsByName[name])
 	}

@@ -28,8 +28,8 @@ func TestResumeWakesAWaitingFetch(t *testing.T) {
 func TestNewConsumerLooksAtOneQueue(t *testing.T) {
 	for _, queues := range []int{10, 300} {
 		m, before := newFullManager(t, queues, 1)
-		after := before.Apply(before.Version+1, []cluster.Record{
-			cluster.ConfigChanged{Scope: cluster.ScopeGroup, Group: "t7", Key: "k", Value: new("v")},
+		after := before.Apply(before.Version+1, []metadata.Record{
+			metadata.ConfigChanged{Scope: metadata.ScopeGroup, Group: "t7", Key: "k", Value: new("v")},
 		})
 		consumer := &routing.Consumer{Queue: routing.Name{VHost: "/", Name: "t7"}}
 		after.Routing = after.Routing.Apply(routing.Change{Entry: consumer})

@@ -80,7 +80,7 @@ func (p *Partition) placementAt(now time.Time) *placement {
 	for _, d := range p.delivery.Depths() {
 		configs := image.GroupConfigs[d.Group]
 		r.shared, r.keyless = true, r.keyless || keylimit.LimitsKeyless(configs)
-		r.ordered = r.ordered || configs["share.ordering"] == cluster.OrderingKey
+		r.ordered = r.ordered || configs["share.ordering"] == metadata.OrderingKey
 		r.keys = r.keys || r.ordered || keylimit.HasLimits(configs)
 	}
 	p.placements.present.Store(r)
@@ -114,7 +114,7 @@ func (p *Partition) Misplaced() *keylimit.Misplaced {
 
 // warnOfGrowth logs what added partitions mean for the rules of a topic. The leader of partition 0
 // does that, because Kafka's tools cannot.
-func (m *Manager) warnOfGrowth(before, after *cluster.Topic) {
+func (m *Manager) warnOfGrowth(before, after *metadata.Topic) {
 	if before == nil || len(after.Partitions) <= len(before.Partitions) {
 		return
 	}

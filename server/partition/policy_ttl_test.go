@@ -13,13 +13,13 @@ import (
 )
 
 func TestEachRecordGetsThePolicysTTL(t *testing.T) {
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Queue{
 		Name: routing.Name{VHost: "/", Name: "q"}, Policy: amqp.Table{}.With(routing.ArgMessageTTL, int64(50)),
 	}})
 	p := &Partition{Topic: "q", slots: make(chan struct{}, 1), now: time.Now}
-	p.image = func() *cluster.Image { return image }
-	p.config.Store(&cluster.TopicConfig{CleanupAck: true})
+	p.image = func() *metadata.Image { return image }
+	p.config.Store(&metadata.TopicConfig{CleanupAck: true})
 	records := []batch.Record{{}}
 	for _, own := range []string{"7", "99", "soon"} {
 		header := batch.RecordHeader{Key: []byte(queueing.TTLHeader), Value: []byte(own)}

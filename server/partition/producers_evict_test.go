@@ -114,7 +114,7 @@ func TestFollowersMakeRoomForEachUser(t *testing.T) {
 	var busy [2]*Partition
 	for n := range busy {
 		var err error
-		busy[n], err = f.manager.Get(cluster.TopicID{8}, int32(n))
+		busy[n], err = f.manager.Get(metadata.TopicID{8}, int32(n))
 		f.must(err)
 		follow(busy[n], "busy", int64(n+1)*1000, int64(n+1)*1000+300)
 	}

@@ -32,7 +32,7 @@ const (
 // largestBatch returns the size of the largest batch that producers may send. That is
 // max.message.bytes, unless a queue would refuse a message of queueMessageBytes only for
 // its overhead.
-func largestBatch(c *cluster.TopicConfig) int {
+func largestBatch(c *metadata.TopicConfig) int {
 	if c.CleanupAck && c.MaxMessageBytes >= queueMessageBytes {
 		return max(c.MaxMessageBytes, queueMessageBytes+queueOverheadBytes)
 	}

@@ -21,9 +21,9 @@ import (
 const shortTTL = 5000
 
 // queueRules returns the rules that the topic sets for all its share groups, at the feature level of image.
-func (p *Partition) queueRules(image *cluster.Image) queueing.Rules {
+func (p *Partition) queueRules(image *metadata.Image) queueing.Rules {
 	c := p.config.Load()
-	if !c.CleanupAck || image.Feature(cluster.FeatureQueue) < cluster.RoutingLevel {
+	if !c.CleanupAck || image.Feature(metadata.FeatureQueue) < metadata.RoutingLevel {
 		return queueing.Rules{}
 	}
 	rules := queueing.Rules{

@@ -14,7 +14,7 @@ import (
 func TestRaisedLevelEnablesTheRulesBeforeSync(t *testing.T) {
 	f := newQueue(t, map[string]string{}, nil)
 	raised := *f.image
-	raised.Version, raised.Features = raised.Version+1, map[string]int16{cluster.FeatureQueue: cluster.RoutingLevel}
+	raised.Version, raised.Features = raised.Version+1, map[string]int16{metadata.FeatureQueue: metadata.RoutingLevel}
 	if f.manager.groupConfig(f.partition(), "g").Queue.Enabled {
 		t.Fatal("the rules apply below their level")
 	}
@@ -30,7 +30,7 @@ func TestFullQueueAcceptsARetry(t *testing.T) {
 			queueing.ConfigMaxMessages: "1", queueing.ConfigOverflow: queueing.RejectPublish,
 			"queue.deduplication": deduplication,
 		}, nil)
-		f.image.Features[cluster.FeatureQueue] = cluster.RoutingLevel
+		f.image.Features[metadata.FeatureQueue] = metadata.RoutingLevel
 		f.manager.CaughtUp()
 		send := func(sequence int32, text string) error {
 			options := batch.BuildOptions{Producer: &batch.Producer{ID: 7, Sequence: sequence}}

@@ -22,7 +22,7 @@ var ErrRestoring = errors.New("the replica is being restored from the backup")
 
 // awaitRestore returns nil unless the replica has to begin with records from the backup. A replica
 // that has ever been open never does: it would forget the entries that it has acknowledged since.
-func (m *Manager) awaitRestore(r *localReplica, t *cluster.Topic) error {
+func (m *Manager) awaitRestore(r *localReplica, t *metadata.Topic) error {
 	order, ok := t.RestoreOrder()
 	if !ok || r.id.Partition >= order.Partitions || m.joins(t.Partitions[r.id.Partition]) {
 		return nil
@@ -59,7 +59,7 @@ type Rebuild struct {
 }
 
 // NewRebuild creates an empty log in dir.
-func NewRebuild(dir string, options log.Options, topic cluster.TopicConfig) (*Rebuild, error) {
+func NewRebuild(dir string, options log.Options, topic metadata.TopicConfig) (*Rebuild, error) {
 	options.Config = logConfig(topic, maxQueueSegmentBytes)
 	options.Config.FlushEveryAppend = false
 	options.Config.PreallocateBytes = 1 // zeros help only an fsync, and many logs would fill a disk with them

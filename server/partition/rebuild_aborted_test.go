@@ -15,7 +15,7 @@ import (
 // A search for aborted transactions ends at the first one whose last stable offset is beyond the
 // range. So that offset must be the one at the marker, not the one of the snapshot.
 func TestRebuildFindsEachAbortedTransaction(t *testing.T) {
-	r, err := NewRebuild("/log", log.Options{FS: vfs.NewMem()}, cluster.TopicConfig{SegmentBytes: 1 << 20})
+	r, err := NewRebuild("/log", log.Options{FS: vfs.NewMem()}, metadata.TopicConfig{SegmentBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

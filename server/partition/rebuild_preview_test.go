@@ -187,7 +187,7 @@ func TestARestoreKeepsTheJobsOfAGroupThatWokeAfterTheLimitFell(t *testing.T) {
 		var awake atomic.Bool
 		f.delayedJob()
 		f.must(f.partition().ShareInitialize(f.t.Context(), "slow", f.asked()))
-		f.manager.Verdict = func(_ *cluster.Image, group, _ string) owner.Verdict {
+		f.manager.Verdict = func(_ *metadata.Image, group, _ string) owner.Verdict {
 			return owner.Verdict{Dormant: group == "slow" && !awake.Load()}
 		}
 		f.partition().configured.Add(1)
@@ -215,7 +215,7 @@ func TestARestoreWithReplacedEntriesKeepsTheInternalOnesAfterTheArchive(t *testi
 			s.Truncate(23), s.Append(stamped(11, 2, records(t, -1, 0, 0, "c"))))
 	}
 	v, err := NewPreview(t.Context(), PreviewConfig{Catalog: new(catalog.Catalog), Index: 20, Next: 10})
-	r, again := NewRebuild("/log", log.Options{FS: vfs.NewMem()}, cluster.TopicConfig{SegmentBytes: 1 << 20})
+	r, again := NewRebuild("/log", log.Options{FS: vfs.NewMem()}, metadata.TopicConfig{SegmentBytes: 1 << 20})
 	if err := errors.Join(err, again, feed(v)); err != nil {
 		t.Fatal(err)
 	}
@@ -245,7 +245,7 @@ type entrySink interface {
 func rebuildStream(t *testing.T, first, second func(entrySink) error) (*Rebuild, error) {
 	t.Helper()
 	v, err := NewPreview(t.Context(), PreviewConfig{Catalog: new(catalog.Catalog)})
-	r, again := NewRebuild("/log", log.Options{FS: vfs.NewMem()}, cluster.TopicConfig{SegmentBytes: 1 << 20})
+	r, again := NewRebuild("/log", log.Options{FS: vfs.NewMem()}, metadata.TopicConfig{SegmentBytes: 1 << 20})
 	if err := errors.Join(err, again, v.Begin(1, 0, 1), first(v)); err != nil {
 		t.Fatal(err)
 	}

@@ -60,7 +60,7 @@ func (c *churn) look(w *delivery.Windows, start log.Offset) {
 // reclaimLimit returns the offset below which finished records may go, unless a consumer group needs
 // them. ok is false if the leader has nothing to decide.
 func (p *Partition) reclaimLimit(g *raft.Group) (limit log.Offset, ok bool) {
-	if p.image().Feature(cluster.FeatureQueue) < cluster.PauseLevel {
+	if p.image().Feature(metadata.FeatureQueue) < metadata.PauseLevel {
 		return 0, false
 	}
 	held := p.plog.Size() >= p.leastReclaim() && p.isHeld()

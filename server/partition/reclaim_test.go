@@ -34,7 +34,7 @@ func testHeldQueue(t *testing.T, topic map[string]string, test func(*heldQueue))
 		configs := map[string]string{"internal.segment.bytes": fmt.Sprint(reclaimSegment)}
 		maps.Copy(configs, topic)
 		f := newQueue(t, configs, map[string]string{"share.key.rate": "1000000/1h", "share.record.lock.duration.ms": "60000"})
-		f.image.Features[cluster.FeatureQueue] = cluster.PauseLevel
+		f.image.Features[metadata.FeatureQueue] = metadata.PauseLevel
 		test(&heldQueue{compactedQueue: &compactedQueue{fixture: f, rnd: rand.New(rand.NewPCG(1, 2))}, committed: NothingNeeded})
 	})
 }
@@ -159,7 +159,7 @@ func TestChangesOfReleasedJobsLeaveTheDisk(t *testing.T) {
 	} {
 		testHeldQueue(t, tc.topic, func(f *heldQueue) {
 			f.committed = tc.committed
-			f.image.Features[cluster.FeatureQueue] = cluster.RoutingLevel
+			f.image.Features[metadata.FeatureQueue] = metadata.RoutingLevel
 			f.image.GroupConfigs[group]["share.delivery.count.limit"] = "-1"
 			f.image.Version++
 			const jobs = 40
@@ -192,7 +192,7 @@ func TestChangesOfReleasedJobsLeaveTheDisk(t *testing.T) {
 
 func TestFormerQueueWithRestatedChangesStaysQuiet(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.image.Features[cluster.FeatureQueue] = cluster.RoutingLevel
+		f.image.Features[metadata.FeatureQueue] = metadata.RoutingLevel
 		f.image.GroupConfigs[group]["share.delivery.count.limit"] = "-1"
 		f.image.Version++
 		f.enqueue(value("job"))
@@ -221,7 +221,7 @@ func TestFormerQueueWithRestatedChangesStaysQuiet(t *testing.T) {
 // A replica that copies the log gets gaps in place of the entries that cancelled the jobs.
 func TestCancellationsAreRestated(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.image.Features[cluster.FeatureQueue] = queueing.MarksLevel
+		f.image.Features[metadata.FeatureQueue] = queueing.MarksLevel
 		f.image.Version++
 		f.enqueueBatch(value("done"), value("cancelled"))
 		d, err := f.partition().Delivery().Cancel(group, 1)
@@ -324,7 +324,7 @@ func TestReclaimWaitsForTheBackup(t *testing.T) {
 
 func TestReclaimNeedsItsFeatureLevel(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.image.Features[cluster.FeatureQueue] = cluster.JobsLevel
+		f.image.Features[metadata.FeatureQueue] = metadata.JobsLevel
 		f.delayedJob()
 		f.pass(100, group)
 		f.tend()

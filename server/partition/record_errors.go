@@ -40,7 +40,7 @@ type recordRules struct {
 	oldest, newest int64 // the range of timestamps, in ms since 1970
 }
 
-func newRecordRules(c *cluster.TopicConfig, now int64) recordRules {
+func newRecordRules(c *metadata.TopicConfig, now int64) recordRules {
 	r := recordRules{keys: c.CleanupCompact, oldest: -1 << 63, newest: 1<<63 - 1}
 	if !c.LogAppendTime && !c.CleanupAck { // otherwise the broker sets the time
 		r.oldest = now - c.TimestampBeforeMaxMs

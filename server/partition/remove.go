@@ -24,7 +24,7 @@ const (
 
 // removeUnassigned removes the replicas that image no longer assigns to this node. That includes
 // replicas that were set aside: the disk may be full because of them.
-func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.TopicChange) {
+func (m *Manager) removeUnassigned(image *metadata.Image, changes []metadata.TopicChange) {
 	removed := map[raft.GroupID]*localReplica{} // nil for a replica that was set aside
 	ordered := map[raft.GroupID]bool{}          // the metadata records their deletion or move
 	m.mu.Lock()
@@ -69,7 +69,7 @@ func (m *Manager) removeUnassigned(image *cluster.Image, changes []cluster.Topic
 
 // hasMoved reports whether a change gives a partition a later assignment. Otherwise the metadata may have
 // lost one, as in a recovery.
-func hasMoved(c cluster.TopicChange, n int) bool {
+func hasMoved(c metadata.TopicChange, n int) bool {
 	return c.After != nil && n < len(c.After.Partitions) && c.After.Partitions[n].Epoch > c.Before.Partitions[n].Epoch
 }
 
@@ -85,7 +85,7 @@ func (m *Manager) retryRemovals() {
 
 // remove closes a replica, unless it is nil. It deletes the data if discard is set, and otherwise leaves it
 // to removeOrphans.
-func (m *Manager) remove(image *cluster.Image, id raft.GroupID, r *localReplica, discard bool) error {
+func (m *Manager) remove(image *metadata.Image, id raft.GroupID, r *localReplica, discard bool) error {
 	var err error
 	if r != nil && r.plog.Ephemeral() {
 		return r.close(m.Shards)
@@ -135,7 +135,7 @@ func (m *Manager) discard(id raft.GroupID, forget func(raft.GroupID) error) erro
 // forgetting returns the function by which the Raft host forgets a replica that is no longer on
 // this node. If the partition still exists, the replica may come back, and must then join without a
 // vote. If not, nothing of it is kept.
-func (m *Manager) forgetting(image *cluster.Image, id raft.GroupID) func(raft.GroupID) error {
+func (m *Manager) forgetting(image *metadata.Image, id raft.GroupID) func(raft.GroupID) error {
 	if _, exists := image.Partition(id.Topic, id.Partition); exists {
 		return m.Host.Leave
 	}
@@ -146,7 +146,7 @@ func (m *Manager) forgetting(image *cluster.Image, id raft.GroupID) func(raft.Gr
 // leave such data, and topics may be deleted while the node is down. Any other log that is not assigned
 // to this node stays, see KeptLogs. image must be current: it has the registration of this start. After an
 // error, the next retention check tries again.
-func (m *Manager) RemoveOrphans(image *cluster.Image) error {
+func (m *Manager) RemoveOrphans(image *metadata.Image) error {
 	m.syncing.Lock() // so that no replica is opened now
 	defer m.syncing.Unlock()
 	m.mayDelete = true
@@ -154,7 +154,7 @@ func (m *Manager) RemoveOrphans(image *cluster.Image) error {
 }
 
 // removeOrphans implements RemoveOrphans. The caller holds m.syncing.
-func (m *Manager) removeOrphans(image *cluster.Image) error {
+func (m *Manager) removeOrphans(image *metadata.Image) error {
 	names, err := m.FS.ReadDir(m.logsDir)
 	if err != nil {
 		return fmt.Errorf("list replicas: %w", err)
@@ -193,14 +193,14 @@ func (m *Manager) removeOrphans(image *cluster.Image) error {
 
 // awaitsLeader reports whether a partition exists, and none of its replicas is known to have led it. The
 // record of a move then proves nothing: the metadata may be an older copy, which lacks a move back.
-func (m *Manager) awaitsLeader(image *cluster.Image, id raft.GroupID) bool {
+func (m *Manager) awaitsLeader(image *metadata.Image, id raft.GroupID) bool {
 	p, exists := image.Partition(id.Topic, id.Partition)
 	return exists && m.Leader != nil && !slices.Contains(p.Replicas, m.Leader(id.Topic, id.Partition).Leader)
 }
 
 // ForgetDeleted removes groups from the term store if the metadata records the deletion of their topic.
 // image must be current.
-func (m *Manager) ForgetDeleted(image *cluster.Image) error {
+func (m *Manager) ForgetDeleted(image *metadata.Image) error {
 	m.syncing.Lock() // so that no replica is opened now
 	defer m.syncing.Unlock()
 	image = m.newest(image)
@@ -220,7 +220,7 @@ func (m *Manager) ForgetDeleted(image *cluster.Image) error {
 
 // newest returns the newer one of image and the image of the last Sync. The older one may lack a
 // move back to this node.
-func (m *Manager) newest(image *cluster.Image) *cluster.Image {
+func (m *Manager) newest(image *metadata.Image) *metadata.Image {
 	if synced := m.image.Load(); synced.Version > image.Version {
 		return synced
 	}
@@ -228,7 +228,7 @@ func (m *Manager) newest(image *cluster.Image) *cluster.Image {
 }
 
 // assigned reports whether image assigns a replica to node.
-func assigned(image *cluster.Image, id raft.GroupID, node raft.NodeID) bool {
+func assigned(image *metadata.Image, id raft.GroupID, node raft.NodeID) bool {
 	p, _ := image.Partition(id.Topic, id.Partition)
 	return slices.Contains(p.Replicas, node)
 }

@@ -16,7 +16,7 @@ func TestFailedRemovalIsRepeated(t *testing.T) {
 		f.manager.syncing.Lock()
 		f.manager.FS = disk
 		f.manager.syncing.Unlock()
-		f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
+		f.place(metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
 		if len(f.onDisk()) == 0 {
 			t.Fatalf("%v: the removal has not failed", kind)
 		}
@@ -31,7 +31,7 @@ func TestFailedRemovalIsRepeated(t *testing.T) {
 
 func TestFailedRemovalAtTheStartIsRepeated(t *testing.T) {
 	f := newFixture(t, nil)
-	f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
 	disk := vfs.Injected(f.fs, vfs.Fail(vfs.OpSyncDir))
 	f.manager.syncing.Lock()
 	f.manager.FS = disk

@@ -148,7 +148,7 @@ var errRebuilding = errors.New("the replica is being rebuilt from the other repl
 
 // reopen deletes the data of an open replica and opens it empty. If the data cannot be deleted, the
 // replica is set aside. The caller holds syncing.
-func (m *Manager) reopen(r *localReplica, image *cluster.Image) error {
+func (m *Manager) reopen(r *localReplica, image *metadata.Image) error {
 	err := m.closeForRebuild(r)
 	if again := m.discard(r.id, m.Host.Leave); again != nil {
 		err = errors.Join(err, again)

@@ -19,13 +19,13 @@ import (
 
 // place applies a later image. In it the fixture's topic has partition p, or does not exist if p
 // has no replicas.
-func (f *fixture) place(p cluster.Partition) {
+func (f *fixture) place(p metadata.Partition) {
 	f.t.Helper()
-	var r cluster.Record = cluster.PartitionChanged{Topic: topicID, Partition: p}
+	var r metadata.Record = metadata.PartitionChanged{Topic: topicID, Partition: p}
 	if len(p.Replicas) == 0 {
-		r = cluster.TopicDeleted{ID: topicID}
+		r = metadata.TopicDeleted{ID: topicID}
 	}
-	next := f.image.Apply(f.image.Version+1, []cluster.Record{r})
+	next := f.image.Apply(f.image.Version+1, []metadata.Record{r})
 	f.image = next
 	f.manager.Sync(next)
 }
@@ -57,11 +57,11 @@ func TestReplicaThatReturnsJoins(t *testing.T) {
 	if err := f.manager.RemoveOrphans(f.image); err != nil {
 		t.Fatal(err)
 	}
-	f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
 	if names := f.onDisk(); len(names) > 0 {
 		t.Errorf("left on disk: %v", names)
 	}
-	f.place(cluster.Partition{Replicas: []raft.NodeID{1, 2}, Epoch: 2})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{1, 2}, Epoch: 2})
 	if !f.group().Joining() || len(f.group().Members()) > 0 {
 		t.Errorf("joining %v, members %v", f.group().Joining(), f.group().Members())
 	}
@@ -80,7 +80,7 @@ func TestReplicaThatReturnsJoins(t *testing.T) {
 		t.Errorf("the term store knows %v, %v", known, err)
 	}
 	f.manager.mayDelete = true
-	f.place(cluster.Partition{}) // the topic is deleted
+	f.place(metadata.Partition{}) // the topic is deleted
 	if known, err := f.host.Known(); err != nil || len(known) != 0 {
 		t.Errorf("of a deleted topic the term store knows %v, %v", known, err)
 	}
@@ -93,11 +93,11 @@ func TestAddedReplicaJoins(t *testing.T) {
 		t.Error("the first replica joins")
 	}
 	f.stop()
-	other := cluster.TopicID{8}
-	topic := &cluster.Topic{ID: other, Name: "u", Partitions: []cluster.Partition{
+	other := metadata.TopicID{8}
+	topic := &metadata.Topic{ID: other, Name: "u", Partitions: []metadata.Partition{
 		{Replicas: []raft.NodeID{1, 2}, Adding: []raft.NodeID{1}, Removing: []raft.NodeID{2}, Epoch: 1},
 	}}
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	image.Topics[other], image.TopicsByName["u"] = topic, topic
 	f.image = image
 	f.start()
@@ -113,15 +113,15 @@ func TestReplayedImageDeletesNothing(t *testing.T) {
 	if _, err := f.produce(records(t, -1, -1, -1, "kept")); err != nil {
 		t.Fatal(err)
 	}
-	f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
-	f.place(cluster.Partition{Replicas: []raft.NodeID{1}, Epoch: 3})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{1}, Epoch: 3})
 	if f.group().Joining() {
 		t.Error("it joins although its data is there")
 	}
 	if got := f.values(0); len(got) != 1 || got[0] != "kept" {
 		t.Errorf("values %v", got)
 	}
-	f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 4})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 4})
 	if err := f.manager.RemoveOrphans(f.image); err != nil { // from now on images are current
 		t.Fatal(err)
 	}
@@ -216,8 +216,8 @@ func TestNothingOpensAfterClose(t *testing.T) {
 	if err := f.manager.Rebuild(t.Context(), id, damage); err == nil {
 		t.Error("it was rebuilt")
 	}
-	f.place(cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
-	f.place(cluster.Partition{Replicas: []raft.NodeID{1}, Epoch: 3})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
+	f.place(metadata.Partition{Replicas: []raft.NodeID{1}, Epoch: 3})
 	if f.manager.lookup(id) != nil {
 		t.Error("it is open")
 	}
@@ -264,10 +264,10 @@ func TestRebuildOnlyWhatIsDamaged(t *testing.T) {
 // A replica that a full or failing disk kept from opening is opened when the disk works again. It
 // is logged once.
 func TestSetAsideIsTriedAgain(t *testing.T) {
-	created := cluster.TopicID{8}
+	created := metadata.TopicID{8}
 	for _, c := range []struct {
 		name  string
-		topic cluster.TopicID
+		topic metadata.TopicID
 		fails vfs.OpKind
 		err   error
 	}{
@@ -284,7 +284,7 @@ func TestSetAsideIsTriedAgain(t *testing.T) {
 				crashed := f.fs.(*vfs.Mem).Crash(1)
 				f.stop()
 				fault := vfs.NewFault(crashed, nil)
-				f.fs, f.image = fault, cluster.NewImage()
+				f.fs, f.image = fault, metadata.NewImage()
 				f.start()
 				var said bytes.Buffer
 				f.manager.Logger = slog.New(slog.NewTextHandler(&said, nil))
@@ -293,8 +293,10 @@ func TestSetAsideIsTriedAgain(t *testing.T) {
 				running.Go(func() { f.manager.Run(ctx) })
 
 				fault.Inject(vfs.Fail(c.fails).Under("data/logs").With(c.err))
-				image := cluster.NewImage()
-				image.Topics[c.topic] = &cluster.Topic{ID: c.topic, Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1}}}}
+				image := metadata.NewImage()
+				image.Topics[c.topic] = &metadata.Topic{
+					ID: c.topic, Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}},
+				}
 				f.manager.Sync(image)
 				time.Sleep(time.Minute)
 				if _, err := f.manager.Get(c.topic, 0); !errors.Is(err, c.err) {
@@ -321,11 +323,11 @@ func TestSetAsideIsTriedAgain(t *testing.T) {
 func TestSetAsideReplicaIsDeleted(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		next  cluster.Partition
+		next  metadata.Partition
 		known int // groups in the term store afterwards
 	}{
-		{"topic deleted", cluster.Partition{}, 0},
-		{"moved away", cluster.Partition{Replicas: []raft.NodeID{2}, Epoch: 1}, 1},
+		{"topic deleted", metadata.Partition{}, 0},
+		{"moved away", metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1}, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFixture(t, nil)
@@ -353,7 +355,7 @@ func TestSetAsideReplicaIsDeleted(t *testing.T) {
 			if len(c.next.Replicas) == 0 {
 				return
 			}
-			f.place(cluster.Partition{Replicas: []raft.NodeID{1, 2}, Epoch: 2})
+			f.place(metadata.Partition{Replicas: []raft.NodeID{1, 2}, Epoch: 2})
 			if !f.group().Joining() {
 				t.Error("a replica that returns uses its old log and votes")
 			}

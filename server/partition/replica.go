@@ -50,11 +50,11 @@ const largeCheckpoint = 32 << 20
 const LogsDir = "logs"
 
 // open opens the log and starts the Raft group of one replica.
-func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error) {
+func (m *Manager) open(id raft.GroupID, t *metadata.Topic) (*localReplica, error) {
 	r := &localReplica{id: id, dir: path.Join(m.logsDir, id.String()), shard: id.Partition, bell: m.feed.NewBell(id)}
 	config := shardConfig
-	var topic cluster.TopicConfig
-	if t.ID != cluster.CoordinatorTopic {
+	var topic metadata.TopicConfig
+	if t.ID != metadata.CoordinatorTopic {
 		topic = m.Resolver.TopicConfig(m.image.Load(), t)
 		config = logConfig(topic, m.queueSegment())
 	}
@@ -80,7 +80,7 @@ func (m *Manager) open(id raft.GroupID, t *cluster.Topic) (*localReplica, error)
 	return r, nil
 }
 
-func (m *Manager) openReplicaLog(r *localReplica, t *cluster.Topic, c log.Config) (*log.Log, log.Checkpoint, error) {
+func (m *Manager) openReplicaLog(r *localReplica, t *metadata.Topic, c log.Config) (*log.Log, log.Checkpoint, error) {
 	if !m.isEphemeral(r, t) {
 		if err := m.checkPresent(r); err != nil {
 			return nil, log.Checkpoint{}, err
@@ -99,14 +99,14 @@ func (m *Manager) openLog(dir string, config log.Config) (*log.Log, log.Checkpoi
 }
 
 func (m *Manager) start(
-	r *localReplica, t *cluster.Topic, config cluster.TopicConfig, checkpoint log.Checkpoint,
+	r *localReplica, t *metadata.Topic, config metadata.TopicConfig, checkpoint log.Checkpoint,
 ) error {
 	placed := t.Partitions[r.id.Partition]
 	c := raft.GroupConfig{
 		ID: r.id, Log: r.plog, Checkpoint: checkpoint, Voters: placed.Original(),
 		Joins: m.joins(placed), Seeded: r.seeded && checkpoint.State != nil,
 	}
-	if t.ID == cluster.CoordinatorTopic {
+	if t.ID == metadata.CoordinatorTopic {
 		c.Machine, c.NeedPayload, c.Disposable = m.Shards.Machine(r.shard), true, true
 	} else {
 		r.partition = m.newPartition(r, t, config)
@@ -128,31 +128,31 @@ func (m *Manager) start(
 }
 
 // joins reports whether a new replica on this node gets its data from a leader.
-func (m *Manager) joins(placed cluster.Partition) bool {
+func (m *Manager) joins(placed metadata.Partition) bool {
 	return m.rejoining || slices.Contains(placed.Adding, m.Node)
 }
 
-func (m *Manager) newPartition(r *localReplica, t *cluster.Topic, config cluster.TopicConfig) *Partition {
+func (m *Manager) newPartition(r *localReplica, t *metadata.Topic, config metadata.TopicConfig) *Partition {
 	p := &Partition{
 		Topic: t.Name, ID: r.id, now: m.Now, queueSegment: m.queueSegment(),
 		mayDelete: m.MayDelete, correctTime: m.CorrectTime,
 		plog: r.plog, verifying: map[int64]*Verification{}, slots: m.slots, accounts: m.openAccounts(t.Name),
 		decisionApplied: m.cleaner.decisionApplied, reclaimDue: m.cleaner.reclaimDue,
 		logger: m.Logger, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
-		bell: r.bell, warnings: &m.warnings, image: func() *cluster.Image { return m.imageFor(r.id.Topic) },
+		bell: r.bell, warnings: &m.warnings, image: func() *metadata.Image { return m.imageFor(r.id.Topic) },
 	}
 	p.isRegistryLog = registering.IsLog(t.Name, t.Configs)
 	p.createdAsMirror = t.Configs[mirroring.ConfigSource] != ""
 	p.life, p.end = context.WithCancel(context.Background())
 	p.SetConfig(config)
-	p.currentConfig = func() (*cluster.TopicConfig, bool) { return m.currentConfig(p) }
+	p.currentConfig = func() (*metadata.TopicConfig, bool) { return m.currentConfig(p) }
 	p.machine = newMachine(p)
 	p.delivery = m.newDelivery(p)
 	return p
 }
 
 // imageFor returns the metadata that a topic's partitions go by. It does not wait for Sync.
-func (m *Manager) imageFor(topic cluster.TopicID) *cluster.Image {
+func (m *Manager) imageFor(topic metadata.TopicID) *metadata.Image {
 	if m.Latest != nil {
 		if latest := m.Latest(); latest.Topics[topic] != nil { // otherwise its name may be another topic's
 			return latest

@@ -11,7 +11,7 @@ import (
 
 // logConfig returns the part of a topic's configuration that its log needs. queueSegment is the
 // largest segment of a queue, in bytes.
-func logConfig(c cluster.TopicConfig, queueSegment int64) log.Config {
+func logConfig(c metadata.TopicConfig, queueSegment int64) log.Config {
 	age := milliseconds(c.SegmentMs)
 	if c.CleanupCompact {
 		age = min(age, milliseconds(c.MaxCompactionLagMs)) // the active segment is not compacted

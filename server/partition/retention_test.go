@@ -73,7 +73,7 @@ func TestSegmentsFollowRetentionBytes(t *testing.T) {
 		{true, 1 << 20, 10 << 20, 1 << 20},
 		{false, 1 << 30, 10 << 20, 1 << 30},
 	} {
-		topic := cluster.TopicConfig{CleanupDelete: c.deletes, SegmentBytes: c.segment, RetentionBytes: c.retention}
+		topic := metadata.TopicConfig{CleanupDelete: c.deletes, SegmentBytes: c.segment, RetentionBytes: c.retention}
 		if got := logConfig(topic, maxQueueSegmentBytes).SegmentBytes; got != c.want {
 			t.Errorf("%+v: segments of %d bytes", c, got)
 		}

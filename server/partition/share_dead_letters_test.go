@@ -26,7 +26,9 @@ type countingBox struct {
 	most   int // the letters that one write accepts before it fails; 0: all
 }
 
-func (l *countingBox) WriteDeadLetters(_ context.Context, _ string, _ cluster.TopicPartition, rs []batch.Record) (int, error) {
+func (l *countingBox) WriteDeadLetters(
+	_ context.Context, _ string, _ metadata.TopicPartition, rs []batch.Record,
+) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	size := 0

@@ -21,7 +21,9 @@ import (
 // stuckBox takes no dead letters.
 type stuckBox struct{}
 
-func (stuckBox) WriteDeadLetters(ctx context.Context, _ string, _ cluster.TopicPartition, _ []batch.Record) (int, error) {
+func (stuckBox) WriteDeadLetters(
+	ctx context.Context, _ string, _ metadata.TopicPartition, _ []batch.Record,
+) (int, error) {
 	<-ctx.Done()
 	return 0, ctx.Err()
 }

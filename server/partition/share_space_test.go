@@ -17,7 +17,9 @@ import (
 // ownBox writes dead letters to the partition that the records come from.
 type ownBox struct{ p *Partition }
 
-func (l ownBox) WriteDeadLetters(ctx context.Context, _ string, _ cluster.TopicPartition, rs []batch.Record) (int, error) {
+func (l ownBox) WriteDeadLetters(
+	ctx context.Context, _ string, _ metadata.TopicPartition, rs []batch.Record,
+) (int, error) {
 	b, err := batch.BuildRecords(rs, batch.BuildOptions{})
 	if err != nil {
 		return 0, err

@@ -352,7 +352,9 @@ type letterBox struct {
 	c    chan struct{}
 }
 
-func (l *letterBox) WriteDeadLetters(_ context.Context, topic string, _ cluster.TopicPartition, rs []batch.Record) (int, error) {
+func (l *letterBox) WriteDeadLetters(
+	_ context.Context, topic string, _ metadata.TopicPartition, rs []batch.Record,
+) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fail != nil {

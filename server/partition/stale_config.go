@@ -4,7 +4,7 @@ import "balsa/server/metadata"
 
 // currentConfig returns the topic's config for a decision to delete records. ok is false if it may
 // be stale. Such a decision must wait, because a newer config may keep the records.
-func (m *Manager) currentConfig(p *Partition) (c *cluster.TopicConfig, ok bool) {
+func (m *Manager) currentConfig(p *Partition) (c *metadata.TopicConfig, ok bool) {
 	if m.Stale != nil && m.Stale() {
 		return p.config.Load(), false
 	}

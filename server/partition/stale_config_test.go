@@ -62,9 +62,9 @@ func TestNextSweepRepeatsASkippedRetention(t *testing.T) {
 }
 
 func TestDeletionWaitsForAChangedConfig(t *testing.T) {
-	keepAll := []cluster.Record{
-		cluster.ConfigChanged{Scope: cluster.ScopeTopic, Topic: topicID, Key: "cleanup.policy", Value: new("delete")},
-		cluster.ConfigChanged{Scope: cluster.ScopeTopic, Topic: topicID, Key: "retention.ms", Value: new("-1")},
+	keepAll := []metadata.Record{
+		metadata.ConfigChanged{Scope: metadata.ScopeTopic, Topic: topicID, Key: "cleanup.policy", Value: new("delete")},
+		metadata.ConfigChanged{Scope: metadata.ScopeTopic, Topic: topicID, Key: "retention.ms", Value: new("-1")},
 	}
 	eachDeleter(t, func(f *fixture, deletes func() bool) {
 		f.latest.Store(f.image.Apply(f.image.Version+1, keepAll))

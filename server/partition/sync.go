@@ -26,7 +26,7 @@ const opensPerCore = 4
 // Sync makes the local replicas follow the cluster's metadata. It opens the replicas that image
 // assigns to this node, removes all others, and applies changed topic configurations. An image
 // older than the latest one is ignored.
-func (m *Manager) Sync(image *cluster.Image) { m.follow(image) }
+func (m *Manager) Sync(image *metadata.Image) { m.follow(image) }
 
 // CaughtUp says that Sync has had an image that is newer than this node's start. Earlier images may
 // have configs that were changed long ago.
@@ -34,7 +34,7 @@ func (m *Manager) CaughtUp() { m.caughtUp.Store(true) }
 
 // follow implements Sync. It returns the number of partitions that it looked at. These are the
 // partitions of changed topics, or all partitions if the configuration of a broker has changed.
-func (m *Manager) follow(image *cluster.Image) (looked int) {
+func (m *Manager) follow(image *metadata.Image) (looked int) {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
 	before := m.image.Load()
@@ -44,7 +44,7 @@ func (m *Manager) follow(image *cluster.Image) (looked int) {
 	m.image.Store(image)
 	looked = m.wakeResumed(before, image)
 	m.cleaner.configure(m.Resolver.CleanerConfig(image))
-	changes := cluster.ChangedTopics(before, image)
+	changes := metadata.ChangedTopics(before, image)
 	m.removeUnassigned(image, changes)
 	var missing []raft.GroupID
 	for _, c := range changes {
@@ -55,7 +55,7 @@ func (m *Manager) follow(image *cluster.Image) (looked int) {
 		}
 		looked += c.Partitions()
 	}
-	if !cluster.SameBrokerConfigs(before, image) {
+	if !metadata.SameBrokerConfigs(before, image) {
 		for _, t := range image.Topics {
 			m.configure(image, t)
 			looked += len(t.Partitions)
@@ -67,7 +67,7 @@ func (m *Manager) follow(image *cluster.Image) (looked int) {
 }
 
 // configure applies a topic's configuration to its local replicas.
-func (m *Manager) configure(image *cluster.Image, t *cluster.Topic) {
+func (m *Manager) configure(image *metadata.Image, t *metadata.Topic) {
 	config := m.Resolver.TopicConfig(image, t)
 	for n := range t.Partitions {
 		if r := m.lookup(raft.GroupID{Topic: t.ID, Partition: int32(n)}); r != nil && r.partition != nil {
@@ -78,7 +78,7 @@ func (m *Manager) configure(image *cluster.Image, t *cluster.Topic) {
 
 // missing returns a topic's replicas that are assigned to this node, and neither open nor set
 // aside.
-func (m *Manager) missing(image *cluster.Image, t *cluster.Topic) []raft.GroupID {
+func (m *Manager) missing(image *metadata.Image, t *metadata.Topic) []raft.GroupID {
 	var ids []raft.GroupID
 	for n := range t.Partitions {
 		id := raft.GroupID{Topic: t.ID, Partition: int32(n)}
@@ -97,7 +97,7 @@ func (m *Manager) isAside(id raft.GroupID) bool {
 
 // openAll opens replicas, openConcurrency at a time. A replica that cannot be opened is set aside.
 // Elections begin with the first, as soon as the other voters have opened it.
-func (m *Manager) openAll(image *cluster.Image, ids []raft.GroupID) {
+func (m *Manager) openAll(image *metadata.Image, ids []raft.GroupID) {
 	if len(ids) == 0 || m.closed {
 		return
 	}
@@ -118,7 +118,7 @@ func (m *Manager) openAll(image *cluster.Image, ids []raft.GroupID) {
 	_ = inParallel(openConcurrency, ids, open)
 }
 
-func (m *Manager) openOne(image *cluster.Image, id raft.GroupID) {
+func (m *Manager) openOne(image *metadata.Image, id raft.GroupID) {
 	r, err := m.open(id, image.Topics[id.Topic])
 	m.mu.Lock()
 	was, again := m.aside[id]

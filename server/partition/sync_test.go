@@ -15,16 +15,16 @@ import (
 
 // manyTopics returns an image of topics with the given number of partitions each. None of them is
 // on node 1.
-func manyTopics(topics, partitions int) *cluster.Image {
-	var records []cluster.Record
+func manyTopics(topics, partitions int) *metadata.Image {
+	var records []metadata.Record
 	for n := range topics {
-		t := cluster.Topic{ID: cluster.TopicID{1, byte(n >> 8), byte(n)}, Name: fmt.Sprint("t", n)}
+		t := metadata.Topic{ID: metadata.TopicID{1, byte(n >> 8), byte(n)}, Name: fmt.Sprint("t", n)}
 		for range partitions {
-			t.Partitions = append(t.Partitions, cluster.Partition{Replicas: []raft.NodeID{2}})
+			t.Partitions = append(t.Partitions, metadata.Partition{Replicas: []raft.NodeID{2}})
 		}
-		records = append(records, cluster.TopicCreated{Topic: t})
+		records = append(records, metadata.TopicCreated{Topic: t})
 	}
-	return cluster.NewImage().Apply(1, records)
+	return metadata.NewImage().Apply(1, records)
 }
 
 // newIdleManager returns a manager without replicas.
@@ -50,18 +50,20 @@ func TestSyncLooksAtWhatChanged(t *testing.T) {
 	version := image.Version
 	for _, step := range []struct {
 		what   string
-		record cluster.Record
+		record metadata.Record
 		want   int
 	}{
 		{"the first image", nil, 1000},
-		{"a producer id block", cluster.ProducerIDsAllocated{Next: 1000}, 0},
-		{"a topic's config", cluster.ConfigChanged{Scope: cluster.ScopeTopic, Topic: cluster.TopicID{1, 0, 7}, Key: "retention.ms", Value: &value}, 10},
-		{"a topic less", cluster.TopicDeleted{ID: cluster.TopicID{1, 0, 8}}, 10},
-		{"a config of all brokers", cluster.ConfigChanged{Scope: cluster.ScopeBroker, Broker: raft.NoNode, Key: "log.retention.ms", Value: &value}, 990},
+		{"a producer id block", metadata.ProducerIDsAllocated{Next: 1000}, 0},
+		{"a topic's config", metadata.ConfigChanged{Scope: metadata.ScopeTopic, Topic: metadata.TopicID{1, 0, 7},
+			Key: "retention.ms", Value: &value}, 10},
+		{"a topic less", metadata.TopicDeleted{ID: metadata.TopicID{1, 0, 8}}, 10},
+		{"a config of all brokers", metadata.ConfigChanged{Scope: metadata.ScopeBroker, Broker: raft.NoNode,
+			Key: "log.retention.ms", Value: &value}, 990},
 	} {
 		if step.record != nil {
 			version++
-			image = image.Apply(version, []cluster.Record{step.record})
+			image = image.Apply(version, []metadata.Record{step.record})
 		}
 		if got := m.follow(image); got != step.want {
 			t.Errorf("%s: looked at %d partitions, want %d", step.what, got, step.want)
@@ -70,7 +72,7 @@ func TestSyncLooksAtWhatChanged(t *testing.T) {
 }
 
 // newFullManager returns a manager with the replicas of manyTopics, which have no Raft groups.
-func newFullManager(tb testing.TB, topics, partitions int) (*Manager, *cluster.Image) {
+func newFullManager(tb testing.TB, topics, partitions int) (*Manager, *metadata.Image) {
 	tb.Helper()
 	m, image := newIdleManager(tb), manyTopics(topics, partitions)
 	for _, t := range image.Topics {
@@ -81,7 +83,7 @@ func newFullManager(tb testing.TB, topics, partitions int) (*Manager, *cluster.I
 			if r.plog, _, err = log.Open(path.Join(m.logsDir, r.id.String()), log.Options{FS: m.FS}); err != nil {
 				tb.Fatal(err)
 			}
-			r.partition = m.newPartition(r, t, cluster.TopicConfig{})
+			r.partition = m.newPartition(r, t, metadata.TopicConfig{})
 			m.replicas[r.id] = r
 		}
 	}
@@ -93,8 +95,10 @@ func newFullManager(tb testing.TB, topics, partitions int) (*Manager, *cluster.I
 func BenchmarkSync(b *testing.B) {
 	m, image := newFullManager(b, 900, 10)
 	value := "1000"
-	change := []cluster.Record{
-		cluster.ConfigChanged{Scope: cluster.ScopeTopic, Topic: cluster.TopicID{1, 0, 7}, Key: "retention.ms", Value: &value},
+	change := []metadata.Record{
+		metadata.ConfigChanged{
+			Scope: metadata.ScopeTopic, Topic: metadata.TopicID{1, 0, 7}, Key: "retention.ms", Value: &value,
+		},
 	}
 	for version := image.Version + 1; b.Loop(); version++ {
 		image = image.Apply(version, change)

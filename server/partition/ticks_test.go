@@ -75,7 +75,7 @@ func TestLastTickLastsAsLongAsItsSchedule(t *testing.T) {
 // A restore forgets the producers of the backup, but not the ticks that it has.
 func TestRebuildKeepsTheLastTick(t *testing.T) {
 	options := log.Options{FS: vfs.NewMem()}
-	r, err := NewRebuild("/log", options, cluster.TopicConfig{SegmentBytes: 1 << 20})
+	r, err := NewRebuild("/log", options, metadata.TopicConfig{SegmentBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -95,7 +95,7 @@ func (p *Partition) compress(b batch.Batch, maxBytes int) (batch.Batch, error) {
 }
 
 // recompressor returns the Recompressor for compression.type, or nil for "producer".
-func recompressor(c cluster.TopicConfig) *batch.Recompressor {
+func recompressor(c metadata.TopicConfig) *batch.Recompressor {
 	switch c.Compression {
 	case "producer", "":
 		return nil

@@ -28,7 +28,7 @@ type fakeLog struct {
 	nonces atomic.Uint64
 
 	mu      sync.Mutex // guards all below
-	image   *cluster.Image
+	image   *metadata.Image
 	batches []batch.Batch
 	epoch   int32
 	// fault runs for each request. With before, the request has no effect; with after, its answer is lost.
@@ -36,7 +36,7 @@ type fakeLog struct {
 }
 
 func newFakeLog() *fakeLog {
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	image.ClusterID = "first"
 	return &fakeLog{image: image, epoch: 1}
 }
@@ -53,7 +53,7 @@ func (l *fakeLog) node() *Registry {
 	return New(Config{
 		Listens: true, Client: l, Logger: slog.New(slog.DiscardHandler),
 		Now: time.Now, Random: func() uint64 { return l.nonces.Add(1)*10_000_000 + 7 },
-		Image: func() (image *cluster.Image) {
+		Image: func() (image *metadata.Image) {
 			l.edit(func() { image = l.image })
 			return image
 		},
@@ -81,8 +81,8 @@ func (l *fakeLog) answer(request kmsg.Request) kmsg.Response {
 	switch req := request.(type) {
 	case *kmsg.CreateTopicsRequest:
 		l.image = new(*l.image)
-		l.image.TopicsByName = map[string]*cluster.Topic{
-			registering.Topic: {ID: cluster.TopicID{1}, Name: registering.Topic, Configs: registering.Configs()},
+		l.image.TopicsByName = map[string]*metadata.Topic{
+			registering.Topic: {ID: metadata.TopicID{1}, Name: registering.Topic, Configs: registering.Configs()},
 		}
 	case *kmsg.ListOffsetsRequest:
 		p := []kmsg.ListOffsetsResponseTopicPartition{{Offset: end, LeaderEpoch: l.epoch}}

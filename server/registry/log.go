@@ -76,7 +76,7 @@ func newReplica(c *Config) *replica {
 
 func (r *replica) exists() bool { return hasLog(r.config.Image()) }
 
-func hasLog(image *cluster.Image) bool {
+func hasLog(image *metadata.Image) bool {
 	t := image.TopicsByName[registering.Topic]
 	return t != nil && t.Protected()
 }

@@ -31,8 +31,8 @@ type Config struct {
 	Listens bool
 	// Client sends requests to the whole cluster as registering.Principal.
 	Client      kmsg.Requestor
-	Image       func() *cluster.Image
-	WaitVersion func(context.Context, uint64) (*cluster.Image, error)
+	Image       func() *metadata.Image
+	WaitVersion func(context.Context, uint64) (*metadata.Image, error)
 	// Confirm returns when Image has all changes that were made before.
 	Confirm func(context.Context) error
 	Rights  func(access.Caller) *access.Rights

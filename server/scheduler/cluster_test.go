@@ -25,7 +25,7 @@ import (
 
 const queueName = "jobs"
 
-var queueID = cluster.TopicID{7}
+var queueID = metadata.TopicID{7}
 
 // world is three nodes with the replicas of one partition, for a synctest bubble. Raft runs on the
 // bubble's time. The nodes' clock is set by the test, so that a day costs no heartbeats.
@@ -36,7 +36,7 @@ type world struct {
 
 	mu      sync.Mutex // guards the fields below, and the marked fields of each node
 	now     time.Time
-	image   *cluster.Image
+	image   *metadata.Image
 	changed chan struct{}
 	blocked string
 	links   []*link
@@ -58,8 +58,8 @@ type node struct {
 func newWorld(t *testing.T, now time.Time, schedules map[string]schedule.Definition) *world {
 	t.Helper()
 	w := &world{t: t, now: now, changed: make(chan struct{})}
-	w.image = cluster.NewImage().Apply(1, []cluster.Record{cluster.TopicCreated{Topic: cluster.Topic{
-		ID: queueID, Name: queueName, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 2, 3}}},
+	w.image = metadata.NewImage().Apply(1, []metadata.Record{metadata.TopicCreated{Topic: metadata.Topic{
+		ID: queueID, Name: queueName, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 2, 3}}},
 		Configs: map[string]string{"cleanup.policy": "ack", "segment.bytes": "4096"},
 	}}})
 	for name, d := range schedules {
@@ -95,11 +95,11 @@ func (w *world) setClock(to time.Time) { w.change(func() { w.now = to }) }
 
 // set stores a schedule, or deletes it if s is nil.
 func (w *world) set(name string, s *schedule.Stored) {
-	record := cluster.ConfigChanged{Scope: cluster.ScopeGroup, Group: queueName, Key: schedule.ConfigPrefix + name}
+	record := metadata.ConfigChanged{Scope: metadata.ScopeGroup, Group: queueName, Key: schedule.ConfigPrefix + name}
 	if s != nil {
 		record.Value = new(s.String())
 	}
-	w.change(func() { w.image = w.image.Apply(w.image.Version+1, []cluster.Record{record}) })
+	w.change(func() { w.image = w.image.Apply(w.image.Version+1, []metadata.Record{record}) })
 }
 
 func (w *world) clock() time.Time {
@@ -108,13 +108,13 @@ func (w *world) clock() time.Time {
 	return w.now
 }
 
-func (w *world) watch() (*cluster.Image, <-chan struct{}) {
+func (w *world) watch() (*metadata.Image, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.image, w.changed
 }
 
-func (w *world) isBlocked(*cluster.Image, string, string) string {
+func (w *world) isBlocked(*metadata.Image, string, string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.blocked
@@ -133,7 +133,7 @@ func (w *world) start(n *node) {
 	w.change(func() { n.listener, n.cut, n.deaf = l, false, false })
 	logger, settings := slog.New(slog.DiscardHandler), config.Default()
 	settings.ProducerIDExpiry = time.Second // so that a schedule would be forgotten, if it were an ordinary producer
-	resolver := cluster.NewResolver(&settings)
+	resolver := metadata.NewResolver(&settings)
 	host, err := raft.NewHost(raft.HostConfig{
 		Node: n.id, Dir: n.dir, Listener: l, Logger: logger,
 		Dial: func(ctx context.Context, to raft.NodeID, _ int) (net.Conn, error) {
@@ -158,7 +158,7 @@ func (w *world) start(n *node) {
 	running.Go(func() { manager.Run(ctx) })
 	n.scheduler = New(Config{
 		Node: n.id, Watch: w.watch, Resolver: resolver, Blocked: w.isBlocked, Now: w.clock, Logger: logger,
-		Replica:     func(cluster.TopicPartition) Replica { return p },
+		Replica:     func(metadata.TopicPartition) Replica { return p },
 		ClockAgreed: func(time.Time) bool { return !w.disputed.Load() },
 	})
 	running.Go(func() { n.scheduler.Run(ctx) })

@@ -25,12 +25,12 @@ import (
 type Config struct {
 	Node raft.NodeID
 	// Watch returns the current metadata, and a channel that is closed when it changes.
-	Watch    func() (*cluster.Image, <-chan struct{})
-	Resolver *cluster.Resolver
+	Watch    func() (*metadata.Image, <-chan struct{})
+	Resolver *metadata.Resolver
 	// Replica returns the local replica of a partition, or nil if it is not open.
-	Replica func(cluster.TopicPartition) Replica
+	Replica func(metadata.TopicPartition) Replica
 	// Blocked returns the reason why a schedule may not send, or "" if it may.
-	Blocked func(image *cluster.Image, queue, name string) string
+	Blocked func(image *metadata.Image, queue, name string) string
 	// ZoneSources are those of schedule.ZoneSources.
 	ZoneSources []string
 	Now         func() time.Time
@@ -42,10 +42,10 @@ type Config struct {
 // Scheduler sends the ticks of a node. Its fields belong to Run, except for busy, zones and counters.
 type Scheduler struct {
 	config Config
-	image  *cluster.Image
+	image  *metadata.Image
 	queues map[string]*queue // those with schedules, by name
 	// local has the schedules that are not paused, of the partitions with a replica on this node.
-	local map[cluster.TopicPartition][]*entry
+	local map[metadata.TopicPartition][]*entry
 	busy  sync.Map // its keys are the partitions for which send is running
 	zones sync.Map // its keys are the time zones that checkZone has seen
 
@@ -82,7 +82,7 @@ const (
 
 // New returns a Scheduler. Start Run as well.
 func New(c Config) *Scheduler {
-	return &Scheduler{config: c, image: cluster.NewImage(), queues: map[string]*queue{}}
+	return &Scheduler{config: c, image: metadata.NewImage(), queues: map[string]*queue{}}
 }
 
 // Run sends ticks until ctx ends. Call it when the node's metadata is current: an old image may have
@@ -134,11 +134,11 @@ func (s *Scheduler) startSends(ctx context.Context, sends *sync.WaitGroup) time.
 }
 
 // follow brings queues and local up to date with an image.
-func (s *Scheduler) follow(image *cluster.Image) {
+func (s *Scheduler) follow(image *metadata.Image) {
 	if image == s.image {
 		return
 	}
-	names, _ := cluster.ChangedNames(s.image, image)
+	names, _ := metadata.ChangedNames(s.image, image)
 	for _, name := range names {
 		if q := readQueue(name, image.GroupConfigs[name], s.queues[name]); q != nil {
 			s.queues[name] = q
@@ -146,7 +146,7 @@ func (s *Scheduler) follow(image *cluster.Image) {
 			delete(s.queues, name)
 		}
 	}
-	s.image, s.local = image, map[cluster.TopicPartition][]*entry{}
+	s.image, s.local = image, map[metadata.TopicPartition][]*entry{}
 	for name, q := range s.queues {
 		if !s.config.Resolver.IsQueue(image, name) {
 			continue
@@ -154,7 +154,7 @@ func (s *Scheduler) follow(image *cluster.Image) {
 		topic := image.TopicsByName[name].ID
 		for _, e := range q.sorted {
 			if p, _ := image.Partition(topic, e.partition); !e.paused && slices.Contains(p.Replicas, s.config.Node) {
-				at := cluster.TopicPartition{Topic: topic, Partition: e.partition}
+				at := metadata.TopicPartition{Topic: topic, Partition: e.partition}
 				s.local[at] = append(s.local[at], e)
 			}
 		}

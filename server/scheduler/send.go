@@ -48,7 +48,7 @@ func (p *proposal) wait(ctx context.Context) error {
 
 // send sends the due ticks of some schedules of a partition. Each round proposes one tick of each
 // schedule, so a tick never overtakes an earlier one that fails. Run tries failed ticks again.
-func (s *Scheduler) send(ctx context.Context, at cluster.TopicPartition, entries []*entry) {
+func (s *Scheduler) send(ctx context.Context, at metadata.TopicPartition, entries []*entry) {
 	replica := s.config.Replica(at)
 	for replica != nil && len(entries) > 0 && ctx.Err() == nil {
 		var proposals []proposal

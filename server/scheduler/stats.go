@@ -32,7 +32,7 @@ type NextTick struct {
 type counters struct {
 	sent, skipped, overlaps, failures atomic.Int64
 	// local is Scheduler.local, which is replaced and never changed.
-	local atomic.Pointer[map[cluster.TopicPartition][]*entry]
+	local atomic.Pointer[map[metadata.TopicPartition][]*entry]
 }
 
 // Stats returns the present numbers. It is safe for concurrent use.

@@ -37,16 +37,15 @@ var only = []struct {
 	{
 		"github.com/twmb/franz-go/pkg/kmsg",
 		[]string{
-			"protocol/client/mirror", "protocol/response",
-			"protocol", "server", "server/kafka/handler", "server/kafka/gateway", "server/coordinator/group", "server/coordinator/offsets",
-			"server/coordinator/txn", "server/metadata", "server/coordinator", "server/control/controller", "server/access",
-			"protocol/acl", "server/monitor/admin", "cmd/balsa", "protocol/kafkaerr", "protocol/client/operator",
-			"protocol/queue", "server/console", "server/metadata/owner", "protocol/parts",
+			"protocol/client/mirror", "protocol/response", "protocol", "server", "server/kafka/handler",
+			"server/kafka/gateway", "server/coordinator/group", "server/coordinator/offsets",
+			"server/coordinator/txn", "server/metadata", "server/coordinator", "server/control/controller",
+			"server/access", "protocol/acl", "server/monitor/admin", "cmd/balsa", "protocol/kafkaerr",
+			"protocol/client/operator", "protocol/queue", "server/console", "server/metadata/owner", "protocol/parts",
 			"server/access/ownership", "server/control/leadership", "server/control/membership",
-			"server/control/remote", "server/amqp", "protocol/rules/routing",
-			"protocol/rules/nodestate", "server/control/initial", "server/sqs/bridge",
-			"protocol/rules/acquired", "server/amqp/management", "protocol/rules/mirroring",
-			"server/registry", "protocol/client/schemas",
+			"server/control/remote", "server/amqp", "protocol/rules/routing", "protocol/rules/nodestate",
+			"server/control/initial", "server/sqs/bridge", "protocol/rules/acquired", "server/amqp/management",
+			"protocol/rules/mirroring", "server/registry", "protocol/client/schemas",
 		},
 		"the log, replication and partitions know no protocol messages",
 	},
@@ -83,8 +82,8 @@ var only = []struct {
 	{
 		"balsa/server/access",
 		[]string{
-			"server", "server/monitor/admin", "server/kafka/gateway", "server/kafka/handler", "server/sqs", "server/console",
-			"server/amqp", "server/queue/push", "server/amqp/management",
+			"server", "server/monitor/admin", "server/kafka/gateway", "server/kafka/handler", "server/sqs",
+			"server/console", "server/amqp", "server/queue/push", "server/amqp/management",
 			"server/registry",
 			"server/sqs/bridge",
 		},
@@ -105,13 +104,15 @@ var narrow = map[string][]string{
 	"protocol/queue": {
 		"internal/human", "protocol/rules/keylimit", "protocol/rules/priority", "protocol/kafkaerr",
 		"protocol/rules/queueing", "protocol/rules/schedule", "internal/stack", "internal/timers",
-		"internal/extension", "protocol/rules/routing", "protocol/tagged", "log/batch", "protocol", "server/queue/share",
+		"internal/extension", "protocol/rules/routing", "protocol/tagged", "log/batch", "protocol",
+		"server/queue/share",
 		"protocol/rules/acquired",
 	},
 	// It reads the table of the handlers, but calls them only through an interface.
 	"server/kafka/gateway": {
 		"raft", "server/access", "server/metadata", "server/kafka/handler", "server/kafka/facts", "protocol/parts",
-		"server/node/peer", "internal/bytepool", "internal/extension", "internal/stack", "internal/timers", "internal/wire",
+		"server/node/peer", "internal/bytepool", "internal/extension", "internal/stack", "internal/timers",
+		"internal/wire",
 	},
 }
 

@@ -40,11 +40,11 @@ func (u *upgrade) awaitLevels(held bool) {
 		for _, f := range u.levels(u.new) {
 			has[f.Name] = f.Level
 		}
-		if held && has[cluster.FeatureRelease] > 0 {
-			u.Fatalf("%s has risen despite %s", cluster.FeatureRelease, hold)
+		if held && has[metadata.FeatureRelease] > 0 {
+			u.Fatalf("%s has risen despite %s", metadata.FeatureRelease, hold)
 		}
-		for _, f := range cluster.SupportedFeatures() {
-			if has[f.Name] < f.Default && (!held || f.Name != cluster.FeatureRelease) {
+		for _, f := range metadata.SupportedFeatures() {
+			if has[f.Name] < f.Default && (!held || f.Name != metadata.FeatureRelease) {
 				return fmt.Errorf("%s is %d, want %d", f.Name, has[f.Name], f.Default)
 			}
 		}

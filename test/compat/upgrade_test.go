@@ -49,7 +49,7 @@ func TestRollingUpgradeOfAnOldCluster(t *testing.T) {
 	u.Must(u.Client.ProduceSync(u.Within(timeout), &kgo.Record{Topic: "first", Value: []byte("kept")}).FirstErr())
 	replaceAll(u.Fixture, last.binary)
 	underLoad(u, func(restart func(node *harness.Node, binary string, held bool)) {
-		isOld := func(f operator.Feature) bool { return f.Name == cluster.FeatureQueue && f.Level == 6 }
+		isOld := func(f operator.Feature) bool { return f.Name == metadata.FeatureQueue && f.Level == 6 }
 		if levels := u.levels(u.old); !slices.ContainsFunc(levels, isOld) {
 			t.Fatalf("the cluster has the levels %+v: the test proves nothing", levels)
 		}

@@ -58,6 +58,7 @@ func TestArchiveOfFormatVersion1Restores(t *testing.T) {
 		{"balsa queue receive jobs --max 1 --wait 1m --exec 'cat; echo'", "waiting\nhandled 1 message, 0 failed"},
 		// A second cluster with the same id would delete the first one's segments as orphans.
 		{`until [ -e $BALSA_ARCHIVE/started ] || [ $SECONDS -gt 300 ]; do sleep 0.1; done
-			balsa restore --from server/archive/testdata/version-1 --data-dir $BALSA_DATA_DIR/again 2>&1 | grep -o 'has already run'`, "has already run"},
+			balsa restore --from server/archive/testdata/version-1 --data-dir $BALSA_DATA_DIR/again 2>&1 |
+				grep -o 'has already run'`, "has already run"},
 	}, nil)
 }

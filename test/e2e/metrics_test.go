@@ -138,7 +138,7 @@ func TestLostMajorityShowsAtTheAdminPort(t *testing.T) {
 	must(t, c.Node(2).Kill())
 	must(t, c.Node(3).Kill())
 	eventually(t, "all partitions have lost their leaders", func() bool {
-		return metrics(t, address(1))[leaderless] == cluster.CoordinatorShards
+		return metrics(t, address(1))[leaderless] == metadata.CoordinatorShards
 	})
 	resp, err := http.Get("http://" + address(1) + "/readyz")
 	must(t, err)

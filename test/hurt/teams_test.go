@@ -136,7 +136,7 @@ func (u *user) own(parts ...any) string { return u.name + "-" + fmt.Sprint(parts
 func (u *user) inFirstShard(parts ...any) string {
 	for i := 0; ; i++ {
 		name, hash := fmt.Sprint(u.own(parts...), "-", i), fnv.New32a()
-		if hash.Write([]byte(name)); hash.Sum32()%cluster.CoordinatorShards == 0 {
+		if hash.Write([]byte(name)); hash.Sum32()%metadata.CoordinatorShards == 0 {
 			return name
 		}
 	}

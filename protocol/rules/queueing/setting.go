@@ -14,7 +14,7 @@ type Setting struct {
 	Config  string
 	OfGroup bool // Config belongs to a group, not to the topic
 	// Level is the level of queue.version for a topic config that only balsa has. The row then defines
-	// that config, with Default, Doc and the bounds. Other configs are in the tables of package cluster.
+	// that config, with Default, Doc and the bounds. Other configs are in the tables of package metadata.
 	Level   int16
 	Default string
 	Doc     string

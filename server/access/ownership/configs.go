@@ -40,7 +40,7 @@ func (r *Rule) AlterGroup(by owner.Owner, c *GroupChange) (*owner.Edit, *Refusal
 		return nil, refused
 	}
 	edit := &owner.Edit{By: by, Take: taken}
-	target, named := c.Set[cluster.ConfigDeadLetterTopic]
+	target, named := c.Set[metadata.ConfigDeadLetterTopic]
 	target = strings.TrimSpace(target)
 	if c.Adopt != "" {
 		if !r.may(by, read, c.Adopt) {
@@ -84,7 +84,7 @@ func (r *Rule) mayRoute(by owner.Owner, group, target string) *Refusal {
 func (r *Rule) mayFilter(by owner.Owner, c *GroupChange) *Refusal {
 	current := r.image.GroupConfigs[c.Group]
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(c.Set)), c.Removed) {
-		topic, isFilter := strings.CutPrefix(name, cluster.ShareFilterPrefix)
+		topic, isFilter := strings.CutPrefix(name, metadata.ShareFilterPrefix)
 		value, set := c.Set[name]
 		switch {
 		case !isFilter || strings.TrimSpace(value) == current[name] || r.may(by, read, topic):
@@ -105,7 +105,7 @@ func (r *Rule) DeleteGroup(by owner.Owner, group string) *Refusal {
 func (r *Rule) DeleteWithQueue(by owner.Owner, group, queue string) *Refusal {
 	change := GroupChange{Group: group}
 	for name := range r.image.GroupConfigs[group] {
-		if group != queue && name != cluster.ShareFilterPrefix+queue {
+		if group != queue && name != metadata.ShareFilterPrefix+queue {
 			change.Removed = append(change.Removed, name)
 		}
 	}

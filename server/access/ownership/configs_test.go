@@ -48,14 +48,14 @@ func TestRouteEndsWithTheRight(t *testing.T) {
 	f.route("a", "jobs", "jobs.dead")
 	f.want("its own topic", f.verdict("jobs", "jobs"), "ok")
 	f.want("the target may go with the queue", !f.Rule().ForeignTarget("jobs"), true)
-	f.apply(cluster.TopicDeleted{ID: f.image.TopicsByName["jobs.dead"].ID})
+	f.apply(metadata.TopicDeleted{ID: f.image.TopicsByName["jobs.dead"].ID})
 	f.want("the topic is gone", f.verdict("jobs", "jobs"), "User:a has no right to CREATE topic jobs.dead")
 	f.route("admin", "jobs", "jobs.dead")
 	f.want("an administrator names it again", f.verdict("jobs", "jobs"), "ok")
 	f.deleteUser("admin")
 	f.want("a super user's route stays", f.verdict("jobs", "jobs"), "ok")
 
-	f.alter("a", GroupChange{Group: "jobs", Removed: []string{cluster.ConfigDeadLetterTopic}})
+	f.alter("a", GroupChange{Group: "jobs", Removed: []string{metadata.ConfigDeadLetterTopic}})
 	f.want("owners without a route", len(f.image.Owners["jobs"]), 1)
 }
 
@@ -148,7 +148,11 @@ func TestForeignTargetWithoutAnOwner(t *testing.T) {
 		group, target string
 		foreign       bool
 	}{{"jobs", "jobs.dead", false}, {"jobs", "pay", true}, {"jobs", "pay.dead", true}, {"billing", "orders.dead", false}} {
-		f.apply(cluster.ConfigChanged{Scope: cluster.ScopeGroup, Group: c.group, Key: cluster.ConfigDeadLetterTopic, Value: &c.target})
+		f.apply(
+			metadata.ConfigChanged{
+				Scope: metadata.ScopeGroup, Group: c.group, Key: metadata.ConfigDeadLetterTopic, Value: &c.target,
+			},
+		)
 		f.want(c.group+" to "+c.target, f.Rule().ForeignTarget(c.group), c.foreign)
 	}
 }
@@ -163,7 +167,7 @@ func TestOwnTargetNeedsTheRightsOfItsGroup(t *testing.T) {
 	f.want("foreign without a right on the group", f.Rule().ForeignTarget("jobs"), true)
 	onGroup := bindings("a", "pay", []kmsg.ACLOperation{alterConfigs})
 	onGroup[0].Type = kmsg.ACLResourceTypeGroup
-	f.apply(cluster.ACLsCreated{Bindings: onGroup})
+	f.apply(metadata.ACLsCreated{Bindings: onGroup})
 	f.want("foreign with both", f.Rule().ForeignTarget("jobs"), false)
 }
 
@@ -173,7 +177,10 @@ func TestTargetStaysForeign(t *testing.T) {
 	f.allow("a", "pay", write)
 	f.route("a", "jobs", "pay")
 	f.revoke("a", "pay", write)
-	f.alter("admin", GroupChange{Group: "jobs", Whole: true, Set: map[string]string{cluster.ConfigDeadLetterTopic: "pay"}})
+	f.alter(
+		"admin",
+		GroupChange{Group: "jobs", Whole: true, Set: map[string]string{metadata.ConfigDeadLetterTopic: "pay"}},
+	)
 	f.want("a tool writes all configs back", f.verdict("jobs", "jobs"), "User:a has no right to WRITE topic pay")
 	f.alter("admin", GroupChange{Group: "jobs", Adopt: "jobs"})
 	f.want("adopted", f.verdict("jobs", "jobs"), "ok")

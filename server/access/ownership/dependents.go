@@ -13,7 +13,7 @@ import (
 
 // CheckDeletion returns an error while a user owns something, or is the last worker with a right to it.
 // Its groups and bindings would become dormant, and lose messages. A super user's things work without it.
-func (g *Registry) CheckDeletion(image *cluster.Image, user acl.Principal) error {
+func (g *Registry) CheckDeletion(image *metadata.Image, user acl.Principal) error {
 	r := g.RuleAt(image)
 	super := slices.Contains(r.by.SuperUsers, user)
 	owns := func(t *owned.Thing) bool { return t.Owner == user.Name && !t.Deleted && !super }
@@ -27,7 +27,7 @@ func (g *Registry) CheckDeletion(image *cluster.Image, user acl.Principal) error
 }
 
 // CheckACLs returns an error if something that works now would be dormant with other ACLs.
-func (g *Registry) CheckACLs(image *cluster.Image, acls *acl.Set) error {
+func (g *Registry) CheckACLs(image *metadata.Image, acls *acl.Set) error {
 	r := g.RuleAt(image)
 	after := &Rule{image: r.image, by: r.by, configs: r.configs}
 	after.by.Bindings = acls

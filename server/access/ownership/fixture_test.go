@@ -25,9 +25,9 @@ import (
 type fixture struct {
 	*Registry
 	t       *testing.T
-	image   *cluster.Image
-	decider *cluster.Decider
-	old     *cluster.OldBroker // a broker of an earlier release; nil: none
+	image   *metadata.Image
+	decider *metadata.Decider
+	old     *metadata.OldBroker // a broker of an earlier release; nil: none
 	held    map[hold]bool      // the value says that it is a share group
 	now     time.Time
 	writes  int // requests to the controller
@@ -36,13 +36,13 @@ type fixture struct {
 func newFixture(t *testing.T, queues ...string) *fixture {
 	t.Helper()
 	c := config.Default()
-	f := &fixture{t: t, image: cluster.NewImage(), held: map[hold]bool{}, now: time.Unix(1_700_000_000, 0)}
-	f.decider = cluster.NewDecider(&c, func(raft.NodeID) bool { return true }, rand.New(rand.NewPCG(1, 1)))
+	f := &fixture{t: t, image: metadata.NewImage(), held: map[hold]bool{}, now: time.Unix(1_700_000_000, 0)}
+	f.decider = metadata.NewDecider(&c, func(raft.NodeID) bool { return true }, rand.New(rand.NewPCG(1, 1)))
 	f.apply(f.decider.Bootstrap(f.image)...)
 	f.Registry = New(Config{
-		Image:      func() *cluster.Image { return f.image },
+		Image:      func() *metadata.Image { return f.image },
 		Authorizer: func() *acl.Authorizer { return &acl.Authorizer{SuperUsers: []acl.Principal{acl.User("admin")}} },
-		Configs:    cluster.NewResolver(&c), Groups: f, Control: f.control,
+		Configs:    metadata.NewResolver(&c), Groups: f, Control: f.control,
 		Now: func() time.Time { return f.now }, Logger: slog.New(slog.DiscardHandler),
 	})
 	for _, name := range queues {
@@ -62,9 +62,9 @@ func (f *fixture) EachHold(visit func(group, topic string, shared bool)) {
 	}
 }
 
-func (f *fixture) apply(records ...cluster.Record) {
+func (f *fixture) apply(records ...metadata.Record) {
 	f.image = f.image.Apply(f.image.Version+1, records)
-	restored, err := cluster.RestoreImage(f.image.Snapshot()) // as after a restart
+	restored, err := metadata.RestoreImage(f.image.Snapshot()) // as after a restart
 	f.must(err)
 	f.image = restored
 }
@@ -93,9 +93,9 @@ func (f *fixture) want(what string, got, want any) {
 }
 
 func (f *fixture) createTopic(name string, configs map[string]string) {
-	f.apply(cluster.TopicCreated{Topic: cluster.Topic{
-		ID: cluster.TopicID{0: 1, 1: byte(len(f.image.Topics))}, Name: name, Configs: configs,
-		Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1}}},
+	f.apply(metadata.TopicCreated{Topic: metadata.Topic{
+		ID: metadata.TopicID{0: 1, 1: byte(len(f.image.Topics))}, Name: name, Configs: configs,
+		Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}},
 	}})
 }
 
@@ -110,18 +110,18 @@ func bindings(user, topic string, ops []kmsg.ACLOperation) (all []acl.Binding) {
 }
 
 func (f *fixture) allow(user, topic string, ops ...kmsg.ACLOperation) {
-	f.apply(cluster.ACLsCreated{Bindings: bindings(user, topic, ops)})
+	f.apply(metadata.ACLsCreated{Bindings: bindings(user, topic, ops)})
 }
 
 func (f *fixture) revoke(user, topic string, ops ...kmsg.ACLOperation) {
-	f.apply(cluster.ACLsDeleted{Bindings: bindings(user, topic, ops)})
+	f.apply(metadata.ACLsDeleted{Bindings: bindings(user, topic, ops)})
 }
 
 // deleteUser creates a user with a password, and deletes it.
 func (f *fixture) deleteUser(user string) {
-	f.apply(cluster.SCRAMChanged{User: user, Mechanism: cluster.SCRAMSHA256, Credential: &cluster.SCRAMCredential{}})
+	f.apply(metadata.SCRAMChanged{User: user, Mechanism: metadata.SCRAMSHA256, Credential: &metadata.SCRAMCredential{}})
 	_, err := f.control(f.t.Context(), acl.Anonymous, &kmsg.AlterUserSCRAMCredentialsRequest{
-		Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: user, Mechanism: cluster.SCRAMSHA256}},
+		Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: user, Mechanism: metadata.SCRAMSHA256}},
 	})
 	f.must(err)
 }
@@ -188,7 +188,7 @@ func (f *fixture) set(user, group, name, value string) string {
 }
 
 func (f *fixture) route(user, group, target string) string {
-	return f.set(user, group, cluster.ConfigDeadLetterTopic, target)
+	return f.set(user, group, metadata.ConfigDeadLetterTopic, target)
 }
 
 // verdict shows the verdict about a group and a topic; "ok" if it allows everything.

@@ -28,7 +28,7 @@ func (g *Registry) Hold(ctx context.Context, by owner.Owner, use Use, group stri
 	edit := &owner.Edit{By: by}
 	for _, topic := range topics {
 		queue := r.isQueue(topic)
-		if group == "" || use == Commit && !queue || cluster.ValidateTopicName(topic) != nil {
+		if group == "" || use == Commit && !queue || metadata.ValidateTopicName(topic) != nil {
 			continue
 		}
 		if queue && r.accessLevel(by, topic) == noAccess {

@@ -51,13 +51,13 @@ func TestACLsForOneHost(t *testing.T) {
 	f := newFixture(t, "pay")
 	only := bindings("a", "pay", []kmsg.ACLOperation{read})
 	only[0].Host = "10.0.0.1"
-	f.apply(cluster.ACLsCreated{Bindings: only})
+	f.apply(metadata.ACLsCreated{Bindings: only})
 	f.use("a", Subscribe, "g", "pay")
 	f.want("from its host", f.verdict("g", "pay"), "ok")
 
-	f.apply(cluster.ACLsDeleted{Bindings: only})
+	f.apply(metadata.ACLsDeleted{Bindings: only})
 	only[0].Host = "10.0.0.2"
-	f.apply(cluster.ACLsCreated{Bindings: only})
+	f.apply(metadata.ACLsCreated{Bindings: only})
 	f.want("the ACL names another host", f.verdict("g", "pay"), "dormant")
 	f.Work(f.Caller(acl.User("a"), "/10.0.0.2"), "g", "pay")
 	f.storeWorkers()
@@ -163,8 +163,8 @@ func TestNewHoldHasANewOwner(t *testing.T) {
 
 func TestWhileAnOldBrokerRuns(t *testing.T) {
 	f := newFixture(t, "pay", "pay.dead")
-	f.apply(cluster.FeatureSet{Name: cluster.FeatureSecurity, Level: 1})
-	f.old = &cluster.OldBroker{ID: 2, Feature: cluster.FeatureSecurity, Reason: "only supports versions 0-1"}
+	f.apply(metadata.FeatureSet{Name: metadata.FeatureSecurity, Level: 1})
+	f.old = &metadata.OldBroker{ID: 2, Feature: metadata.FeatureSecurity, Reason: "only supports versions 0-1"}
 	f.allow("a", "pay", read)
 	f.allow("a", "pay.dead", write)
 	f.want("subscribe", f.use("a", Subscribe, "pay", "pay"), "ok")

@@ -30,9 +30,9 @@ type Groups interface {
 
 // Config connects a Registry to the broker. All fields are required.
 type Config struct {
-	Image      func() *cluster.Image
+	Image      func() *metadata.Image
 	Authorizer func() *acl.Authorizer
-	Configs    *cluster.Resolver
+	Configs    *metadata.Resolver
 	Groups     Groups
 	// Control answers a request to the controller, queued as a request of a user. It returns when
 	// this node has the change.
@@ -76,7 +76,7 @@ func New(c Config) *Registry {
 func (g *Registry) Rule() *Rule { return g.RuleAt(g.config.Image()) }
 
 // RuleAt returns the rule for a version of the metadata.
-func (g *Registry) RuleAt(image *cluster.Image) *Rule {
+func (g *Registry) RuleAt(image *metadata.Image) *Rule {
 	if latest := g.latest.Load(); latest != nil && latest.image == image {
 		return latest
 	}
@@ -110,7 +110,7 @@ func (m Member) MayKeep(topic string) bool {
 // Enable raises security.version so that the metadata keeps owners, and reports whether it does.
 // That fails until all brokers run a release that knows owners.
 func (g *Registry) Enable(ctx context.Context) bool {
-	enabled := func() bool { return g.config.Image().Feature(cluster.FeatureSecurity) >= cluster.OwnersLevel }
+	enabled := func() bool { return g.config.Image().Feature(metadata.FeatureSecurity) >= metadata.OwnersLevel }
 	if enabled() {
 		return true
 	}
@@ -119,7 +119,7 @@ func (g *Registry) Enable(ctx context.Context) bool {
 	if enabled() || g.config.Now().Before(g.raiseAt) {
 		return enabled()
 	}
-	req := parts.RaiseFeature(cluster.FeatureSecurity, cluster.OwnersLevel)
+	req := parts.RaiseFeature(metadata.FeatureSecurity, metadata.OwnersLevel)
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	_, _ = g.config.Control(ctx, acl.Anonymous, req) // the controller logs which broker is in the way

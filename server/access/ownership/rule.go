@@ -28,9 +28,9 @@ const (
 
 // Rule decides by one version of the metadata. Safe for concurrent use.
 type Rule struct {
-	image   *cluster.Image
+	image   *metadata.Image
 	by      acl.Authorizer // with the ACLs of image
-	configs *cluster.Resolver
+	configs *metadata.Resolver
 	deleted acl.Principal // a user that counts as deleted; see CheckDeletion
 
 	indexed sync.Once

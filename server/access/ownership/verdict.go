@@ -13,7 +13,7 @@ import (
 
 // route returns the dead-letter topic of a group, or "" if it has none.
 func (r *Rule) route(group string) string {
-	return r.image.GroupConfigs[group][cluster.ConfigDeadLetterTopic]
+	return r.image.GroupConfigs[group][metadata.ConfigDeadLetterTopic]
 }
 
 // Verdict returns what the broker may do for a share group on a topic.

@@ -30,16 +30,16 @@ import (
 // Config connects an API to its node. All fields are required, unless their comment allows nil.
 type Config struct {
 	Version  func() string
-	Image    func() *cluster.Image
-	Resolver *cluster.Resolver
+	Image    func() *metadata.Image
+	Resolver *metadata.Resolver
 	Peers    *peer.Peers
 	Alive    func(raft.NodeID) bool
 	// Recent fails unless the controller has confirmed this node's metadata lately.
 	Recent func(context.Context) error
 	// Node describes this node.
 	Node        func() Node
-	Connections func() []amqpserver.Connection
-	Traffic     func(context.Context) amqpserver.Traffic
+	Connections func() []amqp.Connection
+	Traffic     func(context.Context) amqp.Traffic
 	States      *queuestate.Service
 	// Trusted says that other nodes may ask for this node's clients.
 	Trusted bool
@@ -99,7 +99,7 @@ type request struct {
 	query  url.Values
 	caller access.Caller
 	rights *access.Rights
-	image  *cluster.Image
+	image  *metadata.Image
 	state  routing.State
 	soles  map[string]*routing.Consumer // see soleConsumer
 }

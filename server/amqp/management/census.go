@@ -24,7 +24,7 @@ type connection struct {
 	user, address, vhost, name, product string
 	sinceMillis, channels               int64
 	blocked                             bool
-	consumers                           []amqpserver.Consumer
+	consumers                           []amqp.Consumer
 }
 
 // question asks a node for its state.
@@ -125,7 +125,7 @@ func (r *report) Fields(f *peer.Fields) {
 		peer.Int(f, &c.sinceMillis)
 		peer.Int(f, &c.channels)
 		f.Bool(&c.blocked)
-		peer.List(f, &c.consumers, 2, func(c *amqpserver.Consumer) {
+		peer.List(f, &c.consumers, 2, func(c *amqp.Consumer) {
 			f.Str(&c.Tag)
 			f.Str(&c.Topic)
 		})

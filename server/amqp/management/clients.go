@@ -56,7 +56,7 @@ func (r *request) consumers() (any, *refusal) {
 }
 
 func (r *request) describeConsumer(
-	queue routing.Name, c amqpserver.Consumer, conn connection, node raft.NodeID,
+	queue routing.Name, c amqp.Consumer, conn connection, node raft.NodeID,
 ) object {
 	row := object{
 		"consumer_tag": c.Tag, "queue": object{"name": queue.Name, "vhost": queue.VHost},
@@ -86,7 +86,7 @@ func (r *request) soleConsumer(topic string) *routing.Consumer {
 	return sole
 }
 
-func isEntryOf(entry *routing.Consumer, c amqpserver.Consumer, node raft.NodeID) bool {
+func isEntryOf(entry *routing.Consumer, c amqp.Consumer, node raft.NodeID) bool {
 	return entry != nil && entry.ID.Number == c.Number && entry.ID.Process.Node == int32(node)
 }
 

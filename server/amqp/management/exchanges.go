@@ -82,7 +82,7 @@ func (r *request) exchange() (any, *refusal) {
 	return r.single(describeExchange(e, r.Traffic(r.ctx)))
 }
 
-func describeExchange(e *routing.Exchange, traffic amqpserver.Traffic) object {
+func describeExchange(e *routing.Exchange, traffic amqp.Traffic) object {
 	row := object{
 		"name": e.Name.Name, "vhost": e.Name.VHost, "type": e.Type, "durable": e.Durable,
 		"auto_delete": e.AutoDelete, "internal": e.Internal, "arguments": e.Arguments,

@@ -14,7 +14,7 @@ import (
 )
 
 // totals sums up some queues and exchanges. A sum is left out if a part of it is not known.
-func (r *request) totals(t amqpserver.Traffic, queues []*queue, exchanges []routing.Name) (lengths, stats object) {
+func (r *request) totals(t amqp.Traffic, queues []*queue, exchanges []routing.Name) (lengths, stats object) {
 	lengths, stats = object{}, object{}
 	var ready, unacked int64
 	var deliveries flow.Counts
@@ -53,7 +53,7 @@ const followedVersion = "4.2.0+balsa"
 func (r *request) overview() (any, *refusal) {
 	queues := r.visibleQueues()
 	exchanges := r.visibleExchanges(r.visibleVHosts(queues))
-	var traffic amqpserver.Traffic
+	var traffic amqp.Traffic
 	var asking sync.WaitGroup
 	asking.Go(func() { traffic = r.measure(queues, true) })
 	c := r.takeCensus(r.allNodes(), true)

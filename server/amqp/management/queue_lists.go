@@ -21,7 +21,7 @@ type queueLists struct {
 
 // queueList is immutable.
 type queueList struct {
-	image *cluster.Image
+	image *metadata.Image
 	names []routing.Name
 }
 
@@ -55,9 +55,9 @@ func (r *request) visibleNames() []routing.Name {
 // namesAfter returns the visible names, from the list of another image if little has changed since.
 func (r *request) namesAfter(old queueList) (names []routing.Name) {
 	var changed []string
-	known := old.image != nil && cluster.SameBrokerConfigs(old.image, r.image)
+	known := old.image != nil && metadata.SameBrokerConfigs(old.image, r.image)
 	if known {
-		changed, known = cluster.ChangedNames(old.image, r.image)
+		changed, known = metadata.ChangedNames(old.image, r.image)
 	}
 	if !known {
 		for topic := range r.image.TopicsByName {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/protocol/amqp"
+	amqpwire "balsa/protocol/amqp"
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
 	"balsa/server/amqp"
@@ -22,7 +22,7 @@ import (
 type queue struct {
 	routing.Name
 
-	topic    *cluster.Topic
+	topic    *metadata.Topic
 	declared *routing.Queue // nil: another front end has created it
 	stream   bool
 
@@ -31,7 +31,7 @@ type queue struct {
 	counted bool // Counts are known
 }
 
-func (r *request) newQueue(name routing.Name, t *cluster.Topic) *queue {
+func (r *request) newQueue(name routing.Name, t *metadata.Topic) *queue {
 	return &queue{Name: name, topic: t, declared: r.state.Queue(t.Name), stream: !r.Resolver.IsQueue(r.image, t.Name)}
 }
 
@@ -78,8 +78,8 @@ func compareNames(a, b routing.Name) int {
 
 // measure asks the leaders of some queues. It asks all nodes only for the deliveries of streams, or if the
 // caller wants their traffic.
-func (r *request) measure(queues []*queue, wantsTraffic bool) (traffic amqpserver.Traffic) {
-	topics := make([]*cluster.Topic, len(queues))
+func (r *request) measure(queues []*queue, wantsTraffic bool) (traffic amqp.Traffic) {
+	topics := make([]*metadata.Topic, len(queues))
 	for i, q := range queues {
 		topics[i], wantsTraffic = q.topic, wantsTraffic || q.stream
 	}
@@ -185,7 +185,7 @@ func inOneVHost(names []routing.Name) bool {
 func (r *request) describeQueue(q *queue) object {
 	row := object{
 		"name": q.Name.Name, "vhost": q.VHost, "type": "classic", "durable": true, "auto_delete": false,
-		"exclusive": q.declared.IsExclusive(), "arguments": amqp.Table{}, "state": "running",
+		"exclusive": q.declared.IsExclusive(), "arguments": amqpwire.Table{}, "state": "running",
 		"consumers": r.countConsumers(q),
 	}
 	if d := q.declared; d != nil {

@@ -29,7 +29,7 @@ func (a *API) answer05(q question) report05 {
 }
 
 // isOf05 says whether release 0.5 has reported a consumer. It tells no numbers.
-func isOf05(c amqpserver.Consumer) bool { return c.Number == 0 }
+func isOf05(c amqp.Consumer) bool { return c.Number == 0 }
 
 func depthFields(f *peer.Fields, all *[]queuestate.OldDepth) {
 	peer.List(f, all, 21, func(d *queuestate.OldDepth) {

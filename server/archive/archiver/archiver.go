@@ -42,8 +42,8 @@ type Config struct {
 	Settings *config.Config
 	Platform platform.Platform
 	Budget   *throttle.Disk // for the cache; may be nil
-	Machine  *cluster.Machine
-	Resolver *cluster.Resolver
+	Machine  *metadata.Machine
+	Resolver *metadata.Resolver
 	// Replicas returns the replicas of the node. It is not called before Run or Status.
 	Replicas func() replica.Source
 	Logger   *slog.Logger
@@ -61,7 +61,7 @@ type Cluster struct {
 	MayDelete timers.Agreement
 	// Registered waits until the node has the cluster's present metadata.
 	Registered func(context.Context) error
-	// RaiseFeature switches cluster.FeatureArchive on.
+	// RaiseFeature switches metadata.FeatureArchive on.
 	RaiseFeature func(context.Context) error
 }
 
@@ -150,7 +150,7 @@ func (a *Archiver) Cache() *cache.Cache {
 }
 
 // RestoreTopic implements partition.ManagerConfig.Restore.
-func (a *Archiver) RestoreTopic(t *cluster.Topic, partition int32, dir string) error {
+func (a *Archiver) RestoreTopic(t *metadata.Topic, partition int32, dir string) error {
 	if a == nil {
 		return errors.New("the topic is to be restored from the backup, and this node has no setting archive")
 	}
@@ -205,7 +205,7 @@ func (a *Archiver) led() replica.Source {
 
 // ledMetadata returns the metadata if this node leads its group, and else nil. With confirm it
 // first makes sure that there is no later leader.
-func (a *Archiver) ledMetadata(ctx context.Context, c Cluster, confirm bool) *cluster.Image {
+func (a *Archiver) ledMetadata(ctx context.Context, c Cluster, confirm bool) *metadata.Image {
 	l := c.Metadata.Leadership()
 	if l.Leader != c.Metadata.Host() || !l.Ready {
 		return nil

@@ -47,12 +47,12 @@ func (a *Archiver) tellStart(result error) {
 }
 
 // claim returns the claim of this cluster, and whether the store has lost its object. Only the
-// controller writes the first one, and then raises cluster.FeatureArchive. So a node that looks at
+// controller writes the first one, and then raises metadata.FeatureArchive. So a node that looks at
 // another place, such as a folder on its own disk, finds no claim and is refused.
 func (a *Archiver) claim(ctx context.Context, c Cluster) (claimed lease.Claim, lost bool, err error) {
 	image := a.Machine.Image()
 	fresh := lease.NewClaim(a.store, image.ClusterID, uint32(time.Now().UnixNano()))
-	if image.Feature(cluster.FeatureArchive) == 0 {
+	if image.Feature(metadata.FeatureArchive) == 0 {
 		claimed, err = a.firstClaim(ctx, c, fresh)
 		return claimed, false, err
 	}

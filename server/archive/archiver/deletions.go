@@ -17,14 +17,14 @@ import (
 
 // deletions has the topics whose deletion this node has seen in the metadata's log, until the store
 // has their markers. That record is the evidence on which their segments are deleted. Each node
-// keeps the list in a file, so the evidence outlasts a store that is away. It is a cluster.Observer.
+// keeps the list in a file, so the evidence outlasts a store that is away. It is a metadata.Observer.
 type deletions struct {
 	fs   vfs.FS
 	path string
-	last *cluster.Image // before the next entry; only the Observer's methods use it
+	last *metadata.Image // before the next entry; only the Observer's methods use it
 
 	mu     sync.Mutex // guards the fields below
-	topics map[cluster.TopicID]time.Time
+	topics map[metadata.TopicID]time.Time
 	dates  map[[16]byte]int64 // see date
 	newest time.Time          // when the last one was seen
 	dirty  bool               // the file differs
@@ -34,18 +34,18 @@ type deletions struct {
 const maxDeletions = 100_000
 
 func newDeletions(fs vfs.FS, dir string) *deletions {
-	d := &deletions{fs: fs, path: filepath.Join(dir, "deleted-topics"), topics: map[cluster.TopicID]time.Time{}}
+	d := &deletions{fs: fs, path: filepath.Join(dir, "deleted-topics"), topics: map[metadata.TopicID]time.Time{}}
 	ids, _ := fs.ReadFile(d.path) // without it, segments stay
-	for id := range slices.Chunk(ids, len(cluster.TopicID{})) {
-		if len(id) == len(cluster.TopicID{}) {
-			d.add(cluster.TopicID(id))
+	for id := range slices.Chunk(ids, len(metadata.TopicID{})) {
+		if len(id) == len(metadata.TopicID{}) {
+			d.add(metadata.TopicID(id))
 		}
 	}
 	d.dirty = false
 	return d
 }
 
-func (d *deletions) add(id cluster.TopicID) {
+func (d *deletions) add(id metadata.TopicID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.topics) < maxDeletions {
@@ -54,21 +54,21 @@ func (d *deletions) add(id cluster.TopicID) {
 	}
 }
 
-// Applied implements cluster.Observer.
-func (d *deletions) Applied(image *cluster.Image, records []cluster.Record) {
+// Applied implements metadata.Observer.
+func (d *deletions) Applied(image *metadata.Image, records []metadata.Record) {
 	for _, r := range records {
-		if deleted, ok := r.(cluster.TopicDeleted); ok && (d.last == nil || !backup.IsExclusive(d.last, deleted.ID)) {
+		if deleted, ok := r.(metadata.TopicDeleted); ok && (d.last == nil || !backup.IsExclusive(d.last, deleted.ID)) {
 			d.add(deleted.ID)
 		}
 	}
 	d.last = image
 }
 
-// Restored implements cluster.Observer. A snapshot has no records of deletions.
-func (d *deletions) Restored(image *cluster.Image) { d.last = image }
+// Restored implements metadata.Observer. A snapshot has no records of deletions.
+func (d *deletions) Restored(image *metadata.Image) { d.last = image }
 
 // pending returns the topics, and when the last one was seen.
-func (d *deletions) pending() (topics map[cluster.TopicID]time.Time, newest time.Time) {
+func (d *deletions) pending() (topics map[metadata.TopicID]time.Time, newest time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return maps.Clone(d.topics), d.newest
@@ -92,7 +92,7 @@ func (d *deletions) forget(before time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	all := len(d.topics)
-	maps.DeleteFunc(d.topics, func(_ cluster.TopicID, seen time.Time) bool { return seen.Before(before) })
+	maps.DeleteFunc(d.topics, func(_ metadata.TopicID, seen time.Time) bool { return seen.Before(before) })
 	d.dirty = d.dirty || len(d.topics) < all
 }
 

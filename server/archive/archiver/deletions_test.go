@@ -12,11 +12,11 @@ import (
 func TestTheEvidenceOfADeletionOutlastsARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
-		early, late := cluster.TopicID{1}, cluster.TopicID{2}
+		early, late := metadata.TopicID{1}, metadata.TopicID{2}
 		d := newDeletions(fs, "archive")
-		d.Applied(nil, []cluster.Record{cluster.TopicDeleted{ID: early}, cluster.FeatureSet{}})
+		d.Applied(nil, []metadata.Record{metadata.TopicDeleted{ID: early}, metadata.FeatureSet{}})
 		time.Sleep(time.Minute)
-		d.Applied(nil, []cluster.Record{cluster.TopicDeleted{ID: late}})
+		d.Applied(nil, []metadata.Record{metadata.TopicDeleted{ID: late}})
 		d.save() // fails, because the directory is missing
 		if err := fs.MkdirAll("archive"); err != nil {
 			t.Fatal(err)

@@ -165,7 +165,7 @@ func (a *Archiver) ahead(ctx context.Context, c Cluster, claimed lease.Claim, re
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-	present := func() *cluster.Image { return a.ledMetadata(ctx, c, true) }
+	present := func() *metadata.Image { return a.ledMetadata(ctx, c, true) }
 	if reason, err := backup.Ahead(ctx, a.store, timeline, present, a.led().All()); reason != "" || err != nil {
 		return reason, err
 	}

@@ -88,7 +88,7 @@ func (a *Archiver) orderedSnapshots() int64 {
 func (a *Archiver) followConfigs(ctx context.Context) {
 	for {
 		image, changed := a.Machine.Watch()
-		if rate, err := strconv.ParseFloat(a.Resolver.BrokerValue(image, cluster.ConfigUploadRate), 64); err == nil {
+		if rate, err := strconv.ParseFloat(a.Resolver.BrokerValue(image, metadata.ConfigUploadRate), 64); err == nil {
 			a.pace.SetRate(rate)
 		}
 		select {

@@ -25,9 +25,9 @@ const (
 // restoredImage returns the metadata of a new cluster with some topics of an old one. It has no id
 // yet.
 func restoredImage(
-	old *cluster.Image, wanted func(*cluster.Topic) bool, nodes []raft.NodeID, hasArchive bool,
-) *cluster.Image {
-	image, empty := *old, cluster.NewImage()
+	old *metadata.Image, wanted func(*metadata.Topic) bool, nodes []raft.NodeID, hasArchive bool,
+) *metadata.Image {
+	image, empty := *old, metadata.NewImage()
 	image.Version, image.NextProducer = old.Version+versionMargin, old.NextProducer+recoveryplan.ProducerMargin
 	image.Brokers, image.Unregistered = empty.Brokers, empty.Unregistered
 	image.Topics, image.TopicsByName, image.BrokerConfigs = empty.Topics, empty.TopicsByName, empty.BrokerConfigs
@@ -41,17 +41,17 @@ func restoredImage(
 	image.Settings = empty.Settings
 	settings := maps.Clone(old.Settings[raft.NoNode])
 	if settings.FitTo(len(nodes)); !hasArchive {
-		delete(settings, cluster.SettingBackup)
+		delete(settings, metadata.SettingBackup)
 	}
 	if len(settings) > 0 {
 		image.Settings[raft.NoNode] = settings
 	}
 	if image.Features = maps.Clone(old.Features); !hasArchive {
-		delete(image.Features, cluster.FeatureArchive)
+		delete(image.Features, metadata.FeatureArchive)
 	}
 	placed := 0
 	var leftOut []string
-	for _, id := range slices.SortedFunc(maps.Keys(old.Topics), cluster.TopicID.Compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(old.Topics), metadata.TopicID.Compare) {
 		t := *old.Topics[id]
 		if !wanted(&t) {
 			leftOut = append(leftOut, t.Name)
@@ -59,7 +59,7 @@ func restoredImage(
 		}
 		t.Configs, t.Partitions = t.OwnConfigs(), slices.Clone(t.Partitions)
 		for n, p := range t.Partitions {
-			t.Partitions[n] = cluster.Partition{Replicas: placeReplicas(p.Target(), nodes, placed, t.Internal())}
+			t.Partitions[n] = metadata.Partition{Replicas: placeReplicas(p.Target(), nodes, placed, t.Internal())}
 			placed++
 		}
 		image.Topics[id], image.TopicsByName[t.Name] = &t, &t
@@ -71,7 +71,7 @@ func restoredImage(
 // withoutStraySchedules removes the schedules of the queues that an image lacks, with their owners.
 // Otherwise a later queue of the same name would get their messages. It does not change the maps that
 // the image shares with others.
-func withoutStraySchedules(image *cluster.Image) *cluster.Image {
+func withoutStraySchedules(image *metadata.Image) *metadata.Image {
 	image.GroupConfigs = withoutStrays(image, image.GroupConfigs, func(config string) bool { return strings.HasPrefix(config, schedule.ConfigPrefix) })
 	image.Owners = withoutStrays(image, image.Owners, func(key owner.Key) bool { return key.Kind == owner.Schedule })
 	return image
@@ -79,7 +79,9 @@ func withoutStraySchedules(image *cluster.Image) *cluster.Image {
 
 // withoutStrays copies a map by group. In a group without a topic of its name, it leaves out the keys
 // that are stray.
-func withoutStrays[K comparable, V any](image *cluster.Image, groups map[string]map[K]V, stray func(K) bool) map[string]map[K]V {
+func withoutStrays[K comparable, V any](
+	image *metadata.Image, groups map[string]map[K]V, stray func(K) bool,
+) map[string]map[K]V {
 	kept := map[string]map[K]V{}
 	for group, values := range groups {
 		if image.TopicsByName[group] == nil {
@@ -99,7 +101,7 @@ func withoutStrays[K comparable, V any](image *cluster.Image, groups map[string]
 func placeReplicas(old, nodes []raft.NodeID, nth int, shard bool) []raft.NodeID {
 	count := min(len(old), len(nodes))
 	if shard {
-		count = min(cluster.CoordinatorReplicas, len(nodes))
+		count = min(metadata.CoordinatorReplicas, len(nodes))
 	}
 	if len(old) == count && !slices.ContainsFunc(old, func(id raft.NodeID) bool { return !slices.Contains(nodes, id) }) {
 		return old

@@ -10,14 +10,14 @@ import (
 )
 
 func TestSchedulesAreRestoredOnlyWithTheirQueue(t *testing.T) {
-	old := cluster.NewImage()
+	old := metadata.NewImage()
 	for i, name := range []string{"kept", "left"} {
-		topic := &cluster.Topic{ID: cluster.TopicID{7, byte(i)}, Name: name}
+		topic := &metadata.Topic{ID: metadata.TopicID{7, byte(i)}, Name: name}
 		old.Topics[topic.ID], old.TopicsByName[name] = topic, topic
 		old.GroupConfigs[name] = map[string]string{"share.schedule.s": "{}", "share.ordering": "key"}
 		old.Owners[name] = map[owner.Key]owner.Owner{owner.OfSchedule("s"): {}}
 	}
-	image := restoredImage(old, func(t *cluster.Topic) bool { return t.Name == "kept" }, []raft.NodeID{1}, false)
+	image := restoredImage(old, func(t *metadata.Topic) bool { return t.Name == "kept" }, []raft.NodeID{1}, false)
 	const want = "map[kept:map[share.ordering:key share.schedule.s:{}] left:map[share.ordering:key]]"
 	if got := fmt.Sprint(image.GroupConfigs); got != want || len(image.Owners) != 1 || len(image.Owners["kept"]) != 1 {
 		t.Errorf("configs %s, owners %v", got, image.Owners)
@@ -28,10 +28,10 @@ func TestSchedulesAreRestoredOnlyWithTheirQueue(t *testing.T) {
 }
 
 func TestRestoreDropsAReplicationFactorThatItsNodesCannotGive(t *testing.T) {
-	old := cluster.NewImage()
-	old.Settings[raft.NoNode] = cluster.Settings{"default.replication.factor": "3"}
+	old := metadata.NewImage()
+	old.Settings[raft.NoNode] = metadata.Settings{"default.replication.factor": "3"}
 	for want, nodes := range map[string][]raft.NodeID{"": {1}, "3": {1, 2, 3}} {
-		image := restoredImage(old, func(*cluster.Topic) bool { return true }, nodes, false)
+		image := restoredImage(old, func(*metadata.Topic) bool { return true }, nodes, false)
 		if got := image.Settings[raft.NoNode]["default.replication.factor"]; got != want {
 			t.Errorf("on %d nodes: %q, want %q", len(nodes), got, want)
 		}

@@ -29,35 +29,37 @@ import (
 // the same logs from the backup, without talking to each other.
 type NodeRestore struct {
 	// Image is the metadata of the new cluster.
-	Image *cluster.Image
+	Image *metadata.Image
 	Nodes []raft.NodeID
 
 	place    RestoreSite
 	plan     *backup.Plan
 	settings *config.Config
-	resolver *cluster.Resolver
-	agreed   *cluster.Image // Image, once all nodes have started with these settings
-	archive  uint32         // identifies the new cluster's archive
-	expiry   *backup.Expiry // of all partitions, so that all nodes refuse alike; may be nil
-	logs     *restoredLogs  // set by WriteLogs
+	resolver *metadata.Resolver
+	agreed   *metadata.Image // Image, once all nodes have started with these settings
+	archive  uint32          // identifies the new cluster's archive
+	expiry   *backup.Expiry  // of all partitions, so that all nodes refuse alike; may be nil
+	logs     *restoredLogs   // set by WriteLogs
 }
 
 // PlanNodeRestore plans the restore of the node with these settings. It writes nothing.
 func PlanNodeRestore(
 	ctx context.Context, at RestoreSite, plan *backup.Plan, settings *config.Config, q *backup.Request,
 ) (*NodeRestore, error) {
-	n := &NodeRestore{place: at, plan: plan, settings: settings, resolver: cluster.NewResolver(settings)}
+	n := &NodeRestore{place: at, plan: plan, settings: settings, resolver: metadata.NewResolver(settings)}
 	if len(plan.Losses) > 0 && !at.Partial {
 		return nil, plan.Refusal(ctx)
 	}
 	for _, id := range settings.Brokers() {
 		n.Nodes = append(n.Nodes, raft.NodeID(id))
 	}
-	wanted := map[cluster.TopicID]bool{}
+	wanted := map[metadata.TopicID]bool{}
 	for _, g := range plan.Groups {
 		wanted[g.Topic.ID] = true
 	}
-	n.Image = restoredImage(plan.Image, func(t *cluster.Topic) bool { return wanted[t.ID] }, n.Nodes, at.Archive != nil)
+	n.Image = restoredImage(
+		plan.Image, func(t *metadata.Topic) bool { return wanted[t.ID] }, n.Nodes, at.Archive != nil,
+	)
 	n.agreed = n.resolver.Agreed(n.Image)
 	for _, name := range q.KeepExpired {
 		t := n.Image.TopicsByName[name]
@@ -80,7 +82,7 @@ func PlanNodeRestore(
 }
 
 // limits returns those of a topic in the new cluster.
-func (n *NodeRestore) limits(old *cluster.Topic) backup.Limits {
+func (n *NodeRestore) limits(old *metadata.Topic) backup.Limits {
 	config := n.resolver.TopicConfig(n.agreed, n.Image.Topics[old.ID])
 	return backup.LimitsOf(&config, old.Configs)
 }
@@ -102,7 +104,7 @@ func (n *NodeRestore) identify(ctx context.Context, keepExpired []string) error 
 	}
 	id := sum.Sum(nil)
 	id[0] &= 0x7f // the id's text must not begin with a dash
-	n.Image.ClusterID, n.archive = cluster.TopicID(id).String(), binary.BigEndian.Uint32(id[len(cluster.TopicID{}):])
+	n.Image.ClusterID, n.archive = metadata.TopicID(id).String(), binary.BigEndian.Uint32(id[len(metadata.TopicID{}):])
 	return err
 }
 
@@ -179,8 +181,8 @@ func (n *NodeRestore) claimArchive(ctx context.Context) error {
 }
 
 // spareNodes returns lease.Origin.Spare.
-func spareNodes(image *cluster.Image) int {
-	fewest := cluster.CoordinatorReplicas
+func spareNodes(image *metadata.Image) int {
+	fewest := metadata.CoordinatorReplicas
 	for _, t := range image.Topics {
 		for _, p := range t.Partitions {
 			fewest = min(fewest, len(p.Replicas))

@@ -55,7 +55,7 @@ type restoredLogs struct {
 	options log.Options
 	all     []*rebuilt
 	byGroup map[*backup.Group]*rebuilt
-	tiered  map[cluster.TopicID]bool // see backup.Plan.WereTiered
+	tiered  map[metadata.TopicID]bool // see backup.Plan.WereTiered
 	commits *commits                 // of all partitions in the plan, after replay
 	expiry  *backup.Expiry           // refuses the restore after the first pass; may be nil
 	rename  string                   // the new name of the only topic; empty: all keep their names
@@ -65,7 +65,7 @@ type restoredLogs struct {
 type rebuilt struct {
 	*partition.Rebuild // nil until the second pass
 	preview            *partition.Preview
-	config             cluster.TopicConfig
+	config             metadata.TopicConfig
 	from               *backup.Group
 	id                 raft.GroupID
 	voters             []raft.NodeID
@@ -108,7 +108,7 @@ func newRestoredLogs(at RestoreSite, plan *backup.Plan, dir string) *restoredLog
 
 // add notes a partition to restore. One of which the backup has nothing gets no log, and begins
 // empty.
-func (p *restoredLogs) add(from *backup.Group, id raft.GroupID, voters []raft.NodeID, config cluster.TopicConfig) {
+func (p *restoredLogs) add(from *backup.Group, id raft.GroupID, voters []raft.NodeID, config metadata.TopicConfig) {
 	if from.Snapshot == nil {
 		return
 	}

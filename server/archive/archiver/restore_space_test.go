@@ -57,8 +57,8 @@ func testBackedUp(t *testing.T, configs []string, test func(*backedUp)) {
 			Store: f.opened, Archive: claim.ID(), Timeline: backup.TimelineOf(claim), Node: 1, Lease: noLease{},
 			Retention: func() backup.Retention { return backup.Retention(24 * time.Hour) },
 			Led:       n.Manager().Led(), PlanCut: func(time.Time) {},
-			Metadata:      func(context.Context, bool) *cluster.Image { return n.Image },
-			IsTiered:      func(*cluster.Image, *cluster.Topic) bool { return len(configs) > 0 },
+			Metadata:      func(context.Context, bool) *metadata.Image { return n.Image },
+			IsTiered:      func(*metadata.Image, *metadata.Topic) bool { return len(configs) > 0 },
 			LacksSegments: func(raft.GroupID) bool { return false }, Health: n.Health, Logger: logger,
 			Idle: never, Journal: journal, Epoch: func() log.Epoch { return 1 },
 		})
@@ -96,13 +96,15 @@ func (f *backedUp) deleteRecords(to uint64) {
 func (f *backedUp) restore() (log.Offset, error) {
 	f.T.Helper()
 	old, settings := f.Image.Topics[archivetest.Topic()], config.Default()
-	order := cluster.RestoreOrder{Topic: old.ID, Point: time.Now().UnixMilli(), Partitions: 1}
-	topic := &cluster.Topic{ID: cluster.TopicID{8}, Name: "new", Partitions: old.Partitions, Configs: old.OwnConfigs()}
-	topic.Configs[cluster.ConfigRestore] = order.String()
-	image := f.Image.Apply(f.Image.Version+1, []cluster.Record{cluster.TopicCreated{Topic: *topic}})
+	order := metadata.RestoreOrder{Topic: old.ID, Point: time.Now().UnixMilli(), Partitions: 1}
+	topic := &metadata.Topic{
+		ID: metadata.TopicID{8}, Name: "new", Partitions: old.Partitions, Configs: old.OwnConfigs(),
+	}
+	topic.Configs[metadata.ConfigRestore] = order.String()
+	image := f.Image.Apply(f.Image.Version+1, []metadata.Record{metadata.TopicCreated{Topic: *topic}})
 	topics, err := newTopicRestorer(topicRestorerConfig{
-		Node: 1, FS: f.disk, Dir: "/restore", Archive: f.opened, Resolver: cluster.NewResolver(&settings),
-		Image: func() *cluster.Image { return image }, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
+		Node: 1, FS: f.disk, Dir: "/restore", Archive: f.opened, Resolver: metadata.NewResolver(&settings),
+		Image: func() *metadata.Image { return image }, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
 		DiskUsage: func(string) (total, usable int64, err error) { return 1 << 40, f.free, nil },
 	})
 	f.Must(errors.Join(err, f.disk.RemoveAll("/log")))
@@ -159,7 +161,7 @@ func TestARestoreWritesNoEvictedRecords(t *testing.T) {
 		f.wantRestored(last.Base) // the rounds have the records too
 		f.Store.Damage(name, 100)
 		f.wantRestored(archived.LocalStart)
-		if _, err := store.ReadAll(f.T.Context(), f.Store, catalog.FolderOf(cluster.TopicID{8}, 0).Path(last.Object),
+		if _, err := store.ReadAll(f.T.Context(), f.Store, catalog.FolderOf(metadata.TopicID{8}, 0).Path(last.Object),
 			1<<30); err != nil {
 			t.Errorf("the new topic lacks a segment: %v", err)
 		}

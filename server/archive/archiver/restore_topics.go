@@ -30,21 +30,21 @@ type topicRestorerConfig struct {
 	FS        vfs.FS
 	Dir       string // for logs that are not complete; it is emptied
 	Archive   *store.Opened
-	Resolver  *cluster.Resolver
-	Image     func() *cluster.Image
+	Resolver  *metadata.Resolver
+	Image     func() *metadata.Image
 	Health    *health.Board
 	Logger    *slog.Logger
 	DiskUsage platform.DiskUsage
 }
 
-// topicRestorer carries out the cluster.RestoreOrders of a running node, one topic at a time. It is
+// topicRestorer carries out the metadata.RestoreOrders of a running node, one topic at a time. It is
 // safe for concurrent use.
 type topicRestorer struct {
 	topicRestorerConfig
 	wake chan struct{}
 
-	mu   sync.Mutex                     // guards jobs
-	jobs map[cluster.TopicID]restoreJob // the topics that were asked for
+	mu   sync.Mutex                      // guards jobs
+	jobs map[metadata.TopicID]restoreJob // the topics that were asked for
 }
 
 // restoreJob is the restore of one topic.
@@ -65,12 +65,12 @@ var errNoTopic = errors.New("the backup of this cluster has no such topic")
 func newTopicRestorer(c topicRestorerConfig) (*topicRestorer, error) {
 	return &topicRestorer{
 		topicRestorerConfig: c, wake: make(chan struct{}, 1),
-		jobs: map[cluster.TopicID]restoreJob{},
+		jobs: map[metadata.TopicID]restoreJob{},
 	}, c.FS.RemoveAll(c.Dir)
 }
 
 // Take implements partition.ManagerConfig.Restore.
-func (t *topicRestorer) Take(topic *cluster.Topic, number int32, dir string) error {
+func (t *topicRestorer) Take(topic *metadata.Topic, number int32, dir string) error {
 	t.mu.Lock()
 	j, known := t.jobs[topic.ID]
 	if !known {
@@ -96,7 +96,7 @@ func (t *topicRestorer) Take(topic *cluster.Topic, number int32, dir string) err
 	return t.FS.SyncDir(path.Dir(dir))
 }
 
-func (t *topicRestorer) topicDir(id cluster.TopicID) string {
+func (t *topicRestorer) topicDir(id metadata.TopicID) string {
 	return path.Join(t.Dir, fmt.Sprintf("%x", id[:]))
 }
 
@@ -134,10 +134,10 @@ func (t *topicRestorer) Run(ctx context.Context) {
 
 // due returns the topics to restore. It forgets deleted ones with their failures, and renews the
 // reports of final failures.
-func (t *topicRestorer) due() (due []*cluster.Topic) {
+func (t *topicRestorer) due() (due []*metadata.Topic) {
 	t.mu.Lock()
 	image, jobs := t.Image(), maps.Clone(t.jobs)
-	maps.DeleteFunc(t.jobs, func(id cluster.TopicID, _ restoreJob) bool { return image.Topics[id] == nil })
+	maps.DeleteFunc(t.jobs, func(id metadata.TopicID, _ restoreJob) bool { return image.Topics[id] == nil })
 	t.mu.Unlock()
 	for id, j := range jobs {
 		switch topic := image.Topics[id]; {
@@ -154,7 +154,7 @@ func (t *topicRestorer) due() (due []*cluster.Topic) {
 }
 
 // restore writes the logs of the topic's partitions that this node founds.
-func (t *topicRestorer) restore(ctx context.Context, topic *cluster.Topic) error {
+func (t *topicRestorer) restore(ctx context.Context, topic *metadata.Topic) error {
 	var watch sync.WaitGroup
 	defer watch.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -193,19 +193,21 @@ func (t *topicRestorer) restore(ctx context.Context, topic *cluster.Topic) error
 	return err
 }
 
-func (t *topicRestorer) plan(ctx context.Context, order cluster.RestoreOrder) (*backup.Plan, error) {
+func (t *topicRestorer) plan(ctx context.Context, order metadata.RestoreOrder) (*backup.Plan, error) {
 	reader, err := backup.NewReader(ctx, t.Archive, order.Point)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := reader.Plan(ctx, order.Point, func(old *cluster.Topic) bool { return old.ID == order.Topic && !old.Internal() })
+	plan, err := reader.Plan(
+		ctx, order.Point, func(old *metadata.Topic) bool { return old.ID == order.Topic && !old.Internal() },
+	)
 	if err == nil && len(plan.Groups) == 0 {
 		err = fmt.Errorf("%w: id %s at %s", errNoTopic, order.Topic, backup.FormatTime(order.Point))
 	}
 	return plan, err
 }
 
-func (t *topicRestorer) add(logs *restoredLogs, topic *cluster.Topic) error {
+func (t *topicRestorer) add(logs *restoredLogs, topic *metadata.Topic) error {
 	config := t.Resolver.TopicConfig(t.Image(), topic)
 	voters := []raft.NodeID{t.Node}
 	for _, g := range logs.plan.Groups {

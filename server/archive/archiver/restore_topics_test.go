@@ -17,9 +17,9 @@ import (
 
 func TestAFinalFailureIsReportedAndNotRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var image atomic.Pointer[cluster.Image]
-		topic := &cluster.Topic{ID: cluster.TopicID{7}, Name: "t"}
-		image.Store(cluster.NewImage())
+		var image atomic.Pointer[metadata.Image]
+		topic := &metadata.Topic{ID: metadata.TopicID{7}, Name: "t"}
+		image.Store(metadata.NewImage())
 		image.Load().Topics[topic.ID] = topic
 		archive, _ := store.Wrap(new(storetest.Memory), "") // without a key it cannot fail
 		logger := slog.New(slog.DiscardHandler)
@@ -40,7 +40,7 @@ func TestAFinalFailureIsReportedAndNotRepeated(t *testing.T) {
 		if problems := topics.Health.Problems(); len(problems) != 1 || archive.Counts() != requests {
 			t.Errorf("problems %v; requests %v, and %v after the first attempt", problems, archive.Counts(), requests)
 		}
-		image.Store(cluster.NewImage())
+		image.Store(metadata.NewImage())
 		time.Sleep(2 * restoreRetryPause)
 		if problems := topics.Health.Problems(); len(problems) != 0 {
 			t.Errorf("after the deletion: %v", problems)

@@ -34,7 +34,7 @@ func nameList(noun string, set map[string]bool) string {
 	return noun + " " + strings.Join(names, ", ")
 }
 
-func (n *NodeRestore) config(id cluster.TopicID) cluster.TopicConfig {
+func (n *NodeRestore) config(id metadata.TopicID) metadata.TopicConfig {
 	return n.resolver.TopicConfig(n.Image, n.Image.Topics[id])
 }
 
@@ -79,8 +79,8 @@ func (n *NodeRestore) tieringWarnings() (warnings []string) {
 // replicaWarnings names the topics that a larger cluster leaves with the replicas of the smaller
 // one.
 func (n *NodeRestore) replicaWarnings() []string {
-	want, few := min(len(n.Nodes), cluster.CoordinatorReplicas), map[string]bool{}
-	hasFew := func(p cluster.Partition) bool { return len(p.Replicas) < want }
+	want, few := min(len(n.Nodes), metadata.CoordinatorReplicas), map[string]bool{}
+	hasFew := func(p metadata.Partition) bool { return len(p.Replicas) < want }
 	for _, t := range n.Image.Topics {
 		if !t.Internal() && slices.ContainsFunc(t.Partitions, hasFew) {
 			few[t.Name] = true
@@ -95,7 +95,7 @@ func (n *NodeRestore) replicaWarnings() []string {
 
 // leftOutWarnings names the parts of the old metadata that the new metadata lacks, or refers to in
 // vain.
-func leftOutWarnings(old, restored *cluster.Image) (warnings []string) {
+func leftOutWarnings(old, restored *metadata.Image) (warnings []string) {
 	leftOut := func(topic string) bool { return old.TopicsByName[topic] != nil && restored.TopicsByName[topic] == nil }
 	letters, sources := map[string]bool{}, map[string]bool{}
 	for group, configs := range restored.GroupConfigs {
@@ -104,10 +104,10 @@ func leftOutWarnings(old, restored *cluster.Image) (warnings []string) {
 		}
 		for name, value := range configs {
 			queue, own := strings.CutSuffix(value, queueing.DeadLetterSuffix)
-			if name == cluster.ConfigDeadLetterTopic && leftOut(value) && (!own || !leftOut(queue)) {
+			if name == metadata.ConfigDeadLetterTopic && leftOut(value) && (!own || !leftOut(queue)) {
 				letters[value] = true
 			}
-			if topic, ok := strings.CutPrefix(name, cluster.ShareFilterPrefix); ok && leftOut(topic) &&
+			if topic, ok := strings.CutPrefix(name, metadata.ShareFilterPrefix); ok && leftOut(topic) &&
 				restored.TopicsByName[group] != nil {
 				sources[topic] = true
 			}

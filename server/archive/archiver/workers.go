@@ -38,7 +38,7 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 	w.inventory = tier.NewInventoryWriter(tier.InventoryConfig{
 		Store: a.leased, Node: raft.NodeID(s.NodeID), Timeline: claimed.Timeline(),
 		Led: a.led(), Health: a.health, Version: a.journal.Changed,
-		Image: func() *cluster.Image { return backup.WithoutExclusive(a.Machine.Image()) },
+		Image: func() *metadata.Image { return backup.WithoutExclusive(a.Machine.Image()) },
 	})
 	if s.Backup {
 		w.backup = backup.NewWriter(backup.Config{
@@ -46,11 +46,11 @@ func (a *Archiver) newWorkers(c Cluster, claimed lease.Claim) *workers {
 			Retention: a.retention, Lease: a.lease, Led: a.led(), PlanCut: c.Host.PlanCut,
 			Journal: a.journal, LacksSegments: w.tier.LacksSegments, Idle: a.idle.Load,
 			Health: a.health, Logger: a.Logger,
-			IsTiered: func(image *cluster.Image, t *cluster.Topic) bool {
+			IsTiered: func(image *metadata.Image, t *metadata.Topic) bool {
 				return a.Resolver.TopicConfig(image, t).Tiered
 			},
 			Epoch: func() log.Epoch { return c.Metadata.Leadership().Epoch },
-			Metadata: func(ctx context.Context, confirm bool) *cluster.Image {
+			Metadata: func(ctx context.Context, confirm bool) *metadata.Image {
 				return a.ledMetadata(ctx, c, confirm)
 			},
 		})

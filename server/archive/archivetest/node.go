@@ -32,7 +32,7 @@ type Node struct {
 	T      testing.TB
 	Store  *storetest.Memory
 	Health *health.Board
-	Image  *cluster.Image
+	Image  *metadata.Image
 
 	fs      vfs.FS
 	dir     string
@@ -44,7 +44,7 @@ type Node struct {
 }
 
 // Topic returns the id of the topic.
-func Topic() cluster.TopicID { return cluster.TopicID{7} }
+func Topic() metadata.TopicID { return metadata.TopicID{7} }
 
 // New starts a node. Configs are those of the topic, as name=value.
 func New(t testing.TB, configs ...string) *Node {
@@ -53,8 +53,10 @@ func New(t testing.TB, configs ...string) *Node {
 		T: t, Store: storetest.New(), Health: health.NewBoard(slog.New(slog.DiscardHandler)), fs: vfs.NewMem(), dir: t.TempDir(),
 		open: map[int64]int32{},
 	}
-	topic := cluster.Topic{ID: Topic(), Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1}}}}
-	n.Image = cluster.NewImage().Apply(1, []cluster.Record{cluster.ClusterIDSet{ID: "test"}, cluster.TopicCreated{Topic: topic}})
+	topic := metadata.Topic{ID: Topic(), Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}}}
+	n.Image = metadata.NewImage().Apply(
+		1, []metadata.Record{metadata.ClusterIDSet{ID: "test"}, metadata.TopicCreated{Topic: topic}},
+	)
 	n.start()
 	t.Cleanup(n.stop)
 	n.Configure(configs...)
@@ -77,8 +79,9 @@ func (n *Node) start() {
 	n.cache, err = cache.New(cache.Config{Store: n.Store, FS: n.fs, Dir: "cache", Bytes: 4 << 20, Health: n.Health})
 	n.Must(err)
 	n.manager, err = partition.NewManager(partition.ManagerConfig{
-		Node: 1, Dir: "data", FS: n.fs, Syncer: raft.NewSyncer(4), Host: n.host, Resolver: cluster.NewResolver(&settings),
-		Logger: logger, Now: time.Now, RetentionCheck: time.Millisecond, Archive: n.cache,
+		Node: 1, Dir: "data", FS: n.fs, Syncer: raft.NewSyncer(4), Host: n.host,
+		Resolver: metadata.NewResolver(&settings), Logger: logger, Now: time.Now, RetentionCheck: time.Millisecond,
+		Archive: n.cache,
 	})
 	n.Must(err)
 	n.manager.Sync(n.Image)
@@ -94,10 +97,12 @@ func (n *Node) Restart() {
 
 // Configure sets configs of the topic, as name=value.
 func (n *Node) Configure(configs ...string) {
-	var records []cluster.Record
+	var records []metadata.Record
 	for _, c := range configs {
 		name, value, _ := strings.Cut(c, "=")
-		records = append(records, cluster.ConfigChanged{Scope: cluster.ScopeTopic, Topic: Topic(), Key: name, Value: &value})
+		records = append(
+			records, metadata.ConfigChanged{Scope: metadata.ScopeTopic, Topic: Topic(), Key: name, Value: &value},
+		)
 	}
 	n.Image = n.Image.Apply(n.Image.Version+1, records)
 	n.manager.Sync(n.Image)
@@ -128,13 +133,13 @@ func (n *Node) Leader() replica.Leader {
 }
 
 // AddIdle adds a tiered topic with so many partitions. They elect their leaders in the background.
-func (n *Node) AddIdle(id cluster.TopicID, partitions int) {
-	topic := cluster.Topic{
+func (n *Node) AddIdle(id metadata.TopicID, partitions int) {
+	topic := metadata.Topic{
 		ID: id, Name: id.String(),
-		Partitions: slices.Repeat([]cluster.Partition{{Replicas: []raft.NodeID{1}}}, partitions),
+		Partitions: slices.Repeat([]metadata.Partition{{Replicas: []raft.NodeID{1}}}, partitions),
 		Configs:    map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1000"},
 	}
-	n.Image = n.Image.Apply(n.Image.Version+1, []cluster.Record{cluster.TopicCreated{Topic: topic}})
+	n.Image = n.Image.Apply(n.Image.Version+1, []metadata.Record{metadata.TopicCreated{Topic: topic}})
 	n.manager.Sync(n.Image)
 }
 

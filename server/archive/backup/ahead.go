@@ -37,7 +37,7 @@ const aheadRounds = 64
 // Ahead looks for metadata and records that the cluster does not have. image returns its present
 // metadata.
 func Ahead(
-	ctx context.Context, s store.Store, t Timeline, image func() *cluster.Image, led []replica.Leader,
+	ctx context.Context, s store.Store, t Timeline, image func() *metadata.Image, led []replica.Leader,
 ) (string, error) {
 	r, err := newReader(ctx, s, t)
 	if err != nil {

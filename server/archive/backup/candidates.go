@@ -64,7 +64,7 @@ func (r *Reader) Candidates(ctx context.Context, names []string, from, to, at in
 }
 
 // LastOf returns the last topic with a name up to a time, and the last point at which it existed.
-func (r *Reader) LastOf(ctx context.Context, name string, at int64) (*cluster.Topic, int64, error) {
+func (r *Reader) LastOf(ctx context.Context, name string, at int64) (*metadata.Topic, int64, error) {
 	point, err := r.Point(ctx, at)
 	if errors.Is(err, ErrNoBackup) {
 		return nil, 0, r.explainNoPoint(ctx, at)
@@ -88,7 +88,7 @@ func (r *Reader) LastOf(ctx context.Context, name string, at int64) (*cluster.To
 }
 
 // ImageWith returns the metadata at a time at which a topic existed. It fails if that lacks the topic.
-func (r *Reader) ImageWith(ctx context.Context, c *Candidate, at int64) (*cluster.Image, error) {
+func (r *Reader) ImageWith(ctx context.Context, c *Candidate, at int64) (*metadata.Image, error) {
 	v, err := r.Version(ctx, at)
 	if err == nil && v.Image.Topics[c.ID] == nil {
 		err = fmt.Errorf("%w: the store has lost the metadata of topic %s at %s", ErrIncomplete, c.Name, FormatTime(at))

@@ -18,7 +18,7 @@ import (
 
 // lastEven returns the point if the last round up to it is even. Otherwise it returns the time of the last
 // round that is, or 0.
-func (r *Reader) lastEven(ctx context.Context, point int64, image *cluster.Image) (int64, error) {
+func (r *Reader) lastEven(ctx context.Context, point int64, image *metadata.Image) (int64, error) {
 	spans, err := r.confirmedSpans(ctx)
 	if err != nil {
 		return 0, err
@@ -69,7 +69,7 @@ func (r *Reader) withConfirmedSnapshots(ctx context.Context, point, upTo int64) 
 
 // wasStopped reports whether all nodes have stopped cleanly, and had nothing to write after a point. One
 // stopped node proves nothing: it may have started again, and be cut off from the store.
-func (r *Reader) wasStopped(point int64, image *cluster.Image) bool {
+func (r *Reader) wasStopped(point int64, image *metadata.Image) bool {
 	for node := range image.Brokers {
 		if head := r.heads[node]; head == nil || !head.WasStopped(point) {
 			return false
@@ -80,7 +80,7 @@ func (r *Reader) wasStopped(point int64, image *cluster.Image) bool {
 
 // isOldStop reports whether all nodes have released their leases, and these are of release 0.6 or earlier.
 // Such leases have neither stops nor exact spans.
-func (r *Reader) isOldStop(image *cluster.Image) bool {
+func (r *Reader) isOldStop(image *metadata.Image) bool {
 	for node := range image.Brokers {
 		if !r.released[node] {
 			return false
@@ -90,7 +90,7 @@ func (r *Reader) isOldStop(image *cluster.Image) bool {
 }
 
 // isEven judges the round at a time. The restore ends at upTo, which is before the next round.
-func (r *Reader) isEven(ctx context.Context, at, upTo int64, image *cluster.Image) (bool, error) {
+func (r *Reader) isEven(ctx context.Context, at, upTo int64, image *metadata.Image) (bool, error) {
 	if confirmed, err := r.isRoundConfirmed(ctx, at, upTo); confirmed || err != nil {
 		return confirmed, err
 	}

@@ -26,7 +26,7 @@ func newPair(t *testing.T) *pair {
 	f := &pair{fixture: newFixture(t)}
 	f.now = time.Now().Add(-4 * time.Minute) // a point in the future does not count
 	image := *f.Image
-	image.Brokers = map[raft.NodeID]cluster.Broker{1: {ID: 1}, 2: {ID: 2}}
+	image.Brokers = map[raft.NodeID]metadata.Broker{1: {ID: 1}, 2: {ID: 2}}
 	f.Image = &image
 	f.round()
 	f.Fill(1)
@@ -234,7 +234,7 @@ func TestACleanStopOfRelease06(t *testing.T) {
 func TestANodeThatNeverHadALeaseHasLostNoProof(t *testing.T) {
 	f := newPair(t)
 	image := *f.Image
-	image.Brokers = map[raft.NodeID]cluster.Broker{1: {ID: 1}, 2: {ID: 2}, 3: {ID: 3}}
+	image.Brokers = map[raft.NodeID]metadata.Broker{1: {ID: 1}, 2: {ID: 2}, 3: {ID: 3}}
 	image.Version++
 	f.Image = &image
 	f.transact()
@@ -282,7 +282,7 @@ func TestGoingBackHidesNoLoss(t *testing.T) {
 
 	r, err := Open(t.Context(), f.opened, last) // as the restore of a topic does
 	f.Must(err)
-	point, err := r.WholeTransactions(t.Context(), last, func(*cluster.Topic) bool { return true })
+	point, err := r.WholeTransactions(t.Context(), last, func(*metadata.Topic) bool { return true })
 	if point != last || err != nil {
 		t.Errorf("a topic goes back by %d ms: %v", last-point, err)
 	}

@@ -10,18 +10,18 @@ import (
 // not backed up, its changes cause no upload, and a Reader removes it from the metadata.
 
 // IsExclusive reports whether a topic is an exclusive queue.
-func IsExclusive(image *cluster.Image, topic cluster.TopicID) bool {
+func IsExclusive(image *metadata.Image, topic metadata.TopicID) bool {
 	t := image.Topics[topic]
 	return t != nil && image.Routing.Queue(t.Name).IsExclusive()
 }
 
 // WithoutExclusive returns the metadata as if all exclusive queues were deleted.
-func WithoutExclusive(image *cluster.Image) *cluster.Image {
+func WithoutExclusive(image *metadata.Image) *metadata.Image {
 	var names []string
-	var deletions []cluster.Record
+	var deletions []metadata.Record
 	for q := range image.Routing.Queues() {
 		if t := image.TopicsByName[q.Name.Topic()]; t != nil && q.IsExclusive() {
-			names, deletions = append(names, t.Name), append(deletions, cluster.TopicDeleted{ID: t.ID})
+			names, deletions = append(names, t.Name), append(deletions, metadata.TopicDeleted{ID: t.ID})
 		}
 	}
 	if len(names) == 0 {
@@ -34,7 +34,7 @@ func WithoutExclusive(image *cluster.Image) *cluster.Image {
 
 // DropRouting removes the bindings and declarations of some topics from a new image. As in a
 // deletion, the group of a declared queue loses its configs and owners.
-func DropRouting(image *cluster.Image, topics []string) {
+func DropRouting(image *metadata.Image, topics []string) {
 	image.GroupConfigs, image.Owners = maps.Clone(image.GroupConfigs), maps.Clone(image.Owners)
 	for _, name := range topics {
 		if q := image.Routing.Queue(name); q != nil && !q.IsStream() {

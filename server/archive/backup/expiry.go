@@ -28,7 +28,7 @@ type Limits struct{ RetentionMs, RetentionBytes, SegmentBytes int64 }
 var NoLimits = Limits{RetentionMs: -1, RetentionBytes: -1}
 
 // LimitsOf returns the limits of a topic. own are the configs that are set on it.
-func LimitsOf(c *cluster.TopicConfig, own map[string]string) Limits {
+func LimitsOf(c *metadata.TopicConfig, own map[string]string) Limits {
 	if !c.CleanupDelete || mirroring.Follows(own) {
 		return NoLimits
 	}
@@ -59,7 +59,7 @@ type watched struct {
 }
 
 // NewExpiry returns the Expiry of a plan, for a restore at a time.
-func NewExpiry(p *Plan, limits func(*cluster.Topic) Limits, now time.Time) (*Expiry, error) {
+func NewExpiry(p *Plan, limits func(*metadata.Topic) Limits, now time.Time) (*Expiry, error) {
 	e := &Expiry{p, map[*Group]*watched{}}
 	for _, g := range p.Groups {
 		if g.Snapshot == nil || g.Topic.Internal() {

@@ -76,10 +76,13 @@ func (f *fixture) newWriter() {
 		Store: f.opened, Archive: f.claim.ID(), Timeline: TimelineOf(f.claim), Node: 1, Lease: f.lease,
 		Retention: func() Retention { return retention },
 		Journal:   new(Journal), PlanCut: func(time.Time) {}, Health: f.Health, Logger: slog.New(slog.DiscardHandler),
-		Led:           f.Counted(&f.visits).Without(func(replica.Leader) bool { return f.deposed }),
-		Metadata:      func(context.Context, bool) *cluster.Image { return f.observed(f.Image) },
-		Epoch:         func() log.Epoch { return f.epoch },
-		IsTiered:      func(_ *cluster.Image, t *cluster.Topic) bool { return t.Configs["remote.storage.enable"] == "true" },
+		Led:      f.Counted(&f.visits).Without(func(replica.Leader) bool { return f.deposed }),
+		Metadata: func(context.Context, bool) *metadata.Image { return f.observed(f.Image) },
+		Epoch:    func() log.Epoch { return f.epoch },
+		IsTiered: func(_ *metadata.Image,
+			t *metadata.Topic) bool {
+			return t.Configs["remote.storage.enable"] == "true"
+		},
 		LacksSegments: func(raft.GroupID) bool { return false },
 		Idle:          func() bool { return false },
 	})
@@ -87,7 +90,7 @@ func (f *fixture) newWriter() {
 }
 
 // observed passes an image to the journal, unless that has it.
-func (f *fixture) observed(image *cluster.Image) *cluster.Image {
+func (f *fixture) observed(image *metadata.Image) *metadata.Image {
 	if j := f.writer.Journal; j.Changed() == 0 || j.image != image {
 		j.Restored(image)
 	}
@@ -198,7 +201,7 @@ func (f *fixture) restore(at int64) ([]archivetest.Record, *Plan) {
 	f.Must(err)
 	point, err := r.Point(ctx, at)
 	f.Must(err)
-	plan, err := r.Plan(ctx, point, func(*cluster.Topic) bool { return true })
+	plan, err := r.Plan(ctx, point, func(*metadata.Topic) bool { return true })
 	f.Must(err)
 	sink := &memoryLog{t: f.T}
 	target := func(g *Group) Target {

@@ -25,8 +25,8 @@ func (f *fixture) settle() {
 
 func newIdleFixture(t *testing.T, partitions int, configs ...string) *fixture {
 	f := newFixture(t, configs...)
-	f.apply(cluster.FeatureSet{Name: cluster.FeatureQueue, Level: changesLevel})
-	f.AddIdle(cluster.TopicID{8}, partitions)
+	f.apply(metadata.FeatureSet{Name: metadata.FeatureQueue, Level: changesLevel})
+	f.AddIdle(metadata.TopicID{8}, partitions)
 	f.audit()
 	f.settle()
 	return f
@@ -62,7 +62,7 @@ func TestANewPartitionCostsNoListOfTheOthers(t *testing.T) {
 	for _, partitions := range []int{3, 60} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newIdleFixture(t, partitions)
-			f.writer.Metadata = func(context.Context, bool) *cluster.Image { return nil }
+			f.writer.Metadata = func(context.Context, bool) *metadata.Image { return nil }
 			m := f.metered()
 			f.Store.Intercept(func(op storetest.Op, name string) (none storetest.Fault) {
 				if op == storetest.List {
@@ -70,7 +70,7 @@ func TestANewPartitionCostsNoListOfTheOthers(t *testing.T) {
 				}
 				return none
 			})
-			f.AddIdle(cluster.TopicID{9}, 1)
+			f.AddIdle(metadata.TopicID{9}, 1)
 			f.settle()
 			written = append(written, m.written.Load())
 		})

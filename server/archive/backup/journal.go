@@ -7,24 +7,24 @@ import (
 )
 
 // Journal collects the records of the metadata for the controller's next round. It is a
-// cluster.Observer. The zero value is ready.
+// metadata.Observer. The zero value is ready.
 type Journal struct {
 	mu      sync.Mutex // guards the fields below
-	image   *cluster.Image
+	image   *metadata.Image
 	changed uint64 // see Changed
 	// records lead from the image of the last take to image, if unbroken is set.
-	records  []cluster.Record
+	records  []metadata.Record
 	unbroken bool
 }
 
 // maxJournal bounds the records that wait. After more, the next round stores a full copy.
 const maxJournal = 1 << 14
 
-// Applied implements cluster.Observer.
-func (j *Journal) Applied(image *cluster.Image, records []cluster.Record) {
+// Applied implements metadata.Observer.
+func (j *Journal) Applied(image *metadata.Image, records []metadata.Record) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.image == nil || !cluster.OnlyExclusive(j.image, image, records) {
+	if j.image == nil || !metadata.OnlyExclusive(j.image, image, records) {
 		j.changed = image.Version
 	}
 	if j.image = image; j.unbroken && len(j.records)+len(records) <= maxJournal {
@@ -34,8 +34,8 @@ func (j *Journal) Applied(image *cluster.Image, records []cluster.Record) {
 	}
 }
 
-// Restored implements cluster.Observer.
-func (j *Journal) Restored(image *cluster.Image) {
+// Restored implements metadata.Observer.
+func (j *Journal) Restored(image *metadata.Image) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.image, j.changed, j.records, j.unbroken = image, image.Version, nil, false
@@ -49,17 +49,17 @@ func (j *Journal) Changed() uint64 {
 }
 
 // latest returns the node's metadata.
-func (j *Journal) latest() *cluster.Image {
+func (j *Journal) latest() *metadata.Image {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.image == nil {
-		return cluster.NewImage()
+		return metadata.NewImage()
 	}
 	return j.image
 }
 
 // take returns the latest image, and the records since the last call if it has them all.
-func (j *Journal) take() (image *cluster.Image, records []cluster.Record, unbroken bool) {
+func (j *Journal) take() (image *metadata.Image, records []metadata.Record, unbroken bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	image, records, unbroken = j.image, j.records, j.unbroken

@@ -15,7 +15,7 @@ import (
 // commonPoint returns the round before an unconfirmed point if that is the last of a busy node.
 // Nodes seldom fail in the same instant, and a state of one moment is worth three seconds.
 // It goes back no further, because the records of the other nodes would be lost.
-func (r *Reader) commonPoint(ctx context.Context, point int64, wanted func(*cluster.Topic) bool) (int64, error) {
+func (r *Reader) commonPoint(ctx context.Context, point int64, wanted func(*metadata.Topic) bool) (int64, error) {
 	if confirmed, err := r.isRoundConfirmed(ctx, point, point); confirmed || err != nil {
 		return point, err
 	}

@@ -33,19 +33,19 @@ func (t *metadataTable) Fields(f *wire.Fields) {
 
 // tieredTable follows a metadataTable. It has the topics that are tiered, because the setting
 // archive-after decides that too, and the metadata lacks it.
-type tieredTable struct{ topics []cluster.TopicID }
+type tieredTable struct{ topics []metadata.TopicID }
 
 // Fields implements wire.Message.
 func (t *tieredTable) Fields(f *wire.Fields) {
 	f.Version(tableVersion)
-	wire.ListOrNil(f, &t.topics, uint64(len(cluster.TopicID{})), func(id *cluster.TopicID) { wire.ID(f, id) })
+	wire.ListOrNil(f, &t.topics, uint64(len(metadata.TopicID{})), func(id *metadata.TopicID) { wire.ID(f, id) })
 }
 
 // changesTable is an object with the changes of the metadata since the previous one of its series.
 type changesTable struct {
 	version uint64 // of the metadata afterwards
 	topics  []topicChange
-	entry   []byte // a cluster.Entry with all records
+	entry   []byte // a metadata.Entry with all records
 }
 
 // changesVersion differs from tableVersion, so that release 0.5 reports the object and does not
@@ -62,19 +62,19 @@ func (t *changesTable) Fields(f *wire.Fields) {
 
 // Outline is the part of a topic that a search of the backup needs.
 type Outline struct {
-	ID         cluster.TopicID
+	ID         metadata.TopicID
 	Name       string
 	Partitions int32
-	Order      string // its cluster.ConfigRestore
+	Order      string // its metadata.ConfigRestore
 }
 
-func outlineOf(t *cluster.Topic) Outline {
-	return Outline{t.ID, t.Name, int32(len(t.Partitions)), t.Configs[cluster.ConfigRestore]}
+func outlineOf(t *metadata.Topic) Outline {
+	return Outline{t.ID, t.Name, int32(len(t.Partitions)), t.Configs[metadata.ConfigRestore]}
 }
 
-// RestoreOrder is cluster.Topic.RestoreOrder.
-func (o *Outline) RestoreOrder() (_ cluster.RestoreOrder, ok bool) {
-	order, err := cluster.ParseRestoreOrder(o.Order)
+// RestoreOrder is metadata.Topic.RestoreOrder.
+func (o *Outline) RestoreOrder() (_ metadata.RestoreOrder, ok bool) {
+	order, err := metadata.ParseRestoreOrder(o.Order)
 	return order, err == nil
 }
 

@@ -66,7 +66,7 @@ func (f *fixture) metered() *meter {
 }
 
 // apply changes the metadata, but opens no partition.
-func (f *fixture) apply(records ...cluster.Record) {
+func (f *fixture) apply(records ...metadata.Record) {
 	f.observed(f.Image)
 	f.Image = f.Image.Apply(f.Image.Version+1, records)
 	f.writer.Journal.Applied(f.Image, records)
@@ -77,7 +77,7 @@ func (f *fixture) amqp(ops ...routing.Operation) {
 	f.T.Helper()
 	settings := config.Default()
 	random := rand.New(rand.NewPCG(f.Image.Version, 1))
-	d := cluster.NewDecider(&settings, func(raft.NodeID) bool { return true }, random)
+	d := metadata.NewDecider(&settings, func(raft.NodeID) bool { return true }, random)
 	results, err := routing.Do(f.T.Context(), func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 		decision, err := d.Decide(f.Image, req)
 		f.apply(decision.Records...)
@@ -104,8 +104,8 @@ func (f *fixture) declare(queue string, connection routing.Holder) routing.Opera
 // newQueuesFixture has so many queues in the metadata.
 func newQueuesFixture(t *testing.T, queues int, level int16) *fixture {
 	f := newFixture(t)
-	f.apply(cluster.BrokerRegistered{Broker: cluster.Broker{ID: 1}},
-		cluster.FeatureSet{Name: cluster.FeatureQueue, Level: level})
+	f.apply(metadata.BrokerRegistered{Broker: metadata.Broker{ID: 1}},
+		metadata.FeatureSet{Name: metadata.FeatureQueue, Level: level})
 	for i := range queues {
 		f.declare(fmt.Sprint("standing-", i), routing.Holder{})
 	}
@@ -119,13 +119,13 @@ func (f *fixture) reader() *Reader {
 }
 
 // checkVersion fails unless the backup has some metadata at a time.
-func (f *fixture) checkVersion(at int64, want *cluster.Image) {
+func (f *fixture) checkVersion(at int64, want *metadata.Image) {
 	f.T.Helper()
 	v, err := f.reader().Version(f.T.Context(), at)
 	f.Must(err)
 	want = WithoutExclusive(want)
-	stated := func(from *cluster.Image) []byte { // without the version and the tombstones
-		image := cluster.NewImage()
+	stated := func(from *metadata.Image) []byte { // without the version and the tombstones
+		image := metadata.NewImage()
 		image.Topics, image.Routing, image.GroupConfigs = from.Topics, from.Routing, from.GroupConfigs
 		return image.Snapshot()
 	}
@@ -185,7 +185,7 @@ func TestEveryVersionOfTheMetadataComesBack(t *testing.T) {
 	for seed := range uint64(4) {
 		synctest.Test(t, func(t *testing.T) {
 			f, r := newQueuesFixture(t, 3, changesLevel-int16(seed/3)), rand.New(rand.NewPCG(seed, 0))
-			versions, want := map[int64]*cluster.Image{}, map[cluster.TopicID]*Candidate{}
+			versions, want := map[int64]*metadata.Image{}, map[metadata.TopicID]*Candidate{}
 			var deletions []routing.Operation
 			var last int64
 			for i := range 200 {
@@ -198,15 +198,15 @@ func TestEveryVersionOfTheMetadataComesBack(t *testing.T) {
 					f.amqp(deletions[k])
 					deletions = slices.Delete(deletions, k, k+1)
 				case k < 36:
-					f.apply(cluster.ConfigChanged{
-						Scope: cluster.ScopeTopic, Topic: f.Leader().ID.Topic,
+					f.apply(metadata.ConfigChanged{
+						Scope: metadata.ScopeTopic, Topic: f.Leader().ID.Topic,
 						Key: "remote.storage.enable", Value: new(fmt.Sprint(k%2 == 0)),
 					})
 				case k == 36:
 					f.newWriter()
 				case k == 37:
 					f.failPuts(storetest.Fault{Before: errStore})
-					f.apply(cluster.ProducerIDsAllocated{Next: int64(i)})
+					f.apply(metadata.ProducerIDsAllocated{Next: int64(i)})
 					f.round()
 					f.Store.Intercept(nil)
 				case k > 37:
@@ -256,7 +256,7 @@ func TestEveryVersionOfTheMetadataComesBack(t *testing.T) {
 
 // change changes the metadata, and writes a round.
 func (f *fixture) change() int64 {
-	f.apply(cluster.ProducerIDsAllocated{Next: f.Image.NextProducer + 1})
+	f.apply(metadata.ProducerIDsAllocated{Next: f.Image.NextProducer + 1})
 	return f.round()
 }
 
@@ -317,7 +317,7 @@ func TestExpiryKeepsTheCopyOfASeries(t *testing.T) {
 }
 
 func TestGoldenBytesOfTheMetadata(t *testing.T) {
-	change := topicChange{Outline{cluster.TopicID{7}, "t", 2, "o"}, true, false}
+	change := topicChange{Outline{metadata.TopicID{7}, "t", 2, "o"}, true, false}
 	const topic = "07000000000000000000000000000000017404016f01"
 	for want, table := range map[string]wire.Message{
 		"020901" + topic + "ee": &changesTable{9, []topicChange{change}, []byte{0xee}},
@@ -333,9 +333,9 @@ func TestGoldenBytesOfTheMetadata(t *testing.T) {
 func FuzzMetadataTables(f *testing.F) {
 	f.Add(wire.Append(nil, &changesTable{topics: make([]topicChange, 1)}))
 	f.Add(wire.Append(nil, &indexTable{changes: make([]indexedChange, 1)}))
-	f.Add(cluster.NewImage().Apply(1, []cluster.Record{cluster.TopicCreated{}}).Snapshot())
+	f.Add(metadata.NewImage().Apply(1, []metadata.Record{metadata.TopicCreated{}}).Snapshot())
 	f.Fuzz(func(_ *testing.T, b []byte) {
 		_, _ = wire.Decode(b, new(changesTable)), wire.Decode(b, new(indexTable))
-		_, _ = cluster.ReadSnapshotTopics(bufio.NewReader(bytes.NewReader(b)))
+		_, _ = metadata.ReadSnapshotTopics(bufio.NewReader(bytes.NewReader(b)))
 	})
 }

@@ -21,8 +21,8 @@ type Plan struct {
 	// Asked is the later point that Request.Plan would have taken, but for its partial transactions. It is
 	// at most Point if there is none.
 	Asked  int64
-	Image  *cluster.Image
-	Tiered []cluster.TopicID // see Version
+	Image  *metadata.Image
+	Tiered []metadata.TopicID // see Version
 	Groups []*Group          // ordered by topic and partition
 	// Losses are the objects and entries that the backup should have, and has not. Replay adds to
 	// them.
@@ -33,7 +33,7 @@ type Plan struct {
 
 	reader   *Reader
 	vouchers vouchers // of Replay
-	wanted   func(*cluster.Topic) bool
+	wanted   func(*metadata.Topic) bool
 	required []string      // the topics that Image must have
 	since    int64         // the time from which all objects are needed
 	copyTime int64         // that of the full copy of the metadata, which may be earlier
@@ -54,7 +54,7 @@ func (p *Plan) Incomplete() error {
 // Group is the backup of a partition or a coordinator shard.
 type Group struct {
 	ID    raft.GroupID
-	Topic *cluster.Topic
+	Topic *metadata.Topic
 	// Snapshot is nil if the backup has nothing of the group.
 	Snapshot *Snapshot
 	// Catalog has the segments before the snapshot's entries, and State the rest of Snapshot.State.
@@ -90,7 +90,7 @@ const youth = 5 * Period
 
 // Plan returns the plan for the topics that are wanted, at a point that Point has returned. The
 // coordinator shards are one of the topics.
-func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*cluster.Topic) bool) (*Plan, error) {
+func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*metadata.Topic) bool) (*Plan, error) {
 	now, err := r.Version(ctx, point)
 	if err != nil {
 		return nil, err

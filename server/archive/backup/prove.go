@@ -23,8 +23,8 @@ type prover struct {
 	rounds      []int64 // that were reported
 
 	metadataSince int64
-	topics        map[cluster.TopicID]TopicProof
-	image         *cluster.Image // that has these topics
+	topics        map[metadata.TopicID]TopicProof
+	image         *metadata.Image // that has these topics
 
 	// stale says that the lists of the last Report are out of date. version is Journal.Changed for them.
 	stale   bool
@@ -41,7 +41,7 @@ func (w *Writer) Report() *Report {
 
 // prove reports the previous round, and notes which groups are whole now. image is the metadata at
 // the start of the round if this node is the controller, and changed is Journal.Changed then.
-func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image, changed uint64) {
+func (w *Writer) prove(cut int64, chains []*chain, image *metadata.Image, changed uint64) {
 	p, suspectUpTo := &w.proof, w.suspected
 	if p.suspectUpTo != suspectUpTo {
 		*p = prover{suspectUpTo: suspectUpTo, stale: true}
@@ -53,7 +53,7 @@ func (w *Writer) prove(cut int64, chains []*chain, image *cluster.Image, changed
 	if image == nil {
 		p.setTopics(nil, cut)
 	} else if p.version != changed { // a topic may be deleted
-		p.stale, p.version = p.stale || p.image != nil && len(cluster.ChangedTopics(p.image, image)) > 0, changed
+		p.stale, p.version = p.stale || p.image != nil && len(metadata.ChangedTopics(p.image, image)) > 0, changed
 	}
 	if p.cut != 0 && w.ledger.isListed(p.at) {
 		p.rounds = append(p.rounds[max(len(p.rounds)+1-reportRounds, 0):], p.cut)
@@ -94,7 +94,7 @@ func extend(since int64, whole bool, at int64) int64 {
 }
 
 // setTopics makes topics those of a stored image, which may be nil.
-func (p *prover) setTopics(stored *cluster.Image, cut int64) {
+func (p *prover) setTopics(stored *metadata.Image, cut int64) {
 	before := p.image
 	if p.image = stored; stored == before {
 		return
@@ -104,9 +104,9 @@ func (p *prover) setTopics(stored *cluster.Image, cut int64) {
 		return
 	}
 	if before == nil {
-		before, p.topics = cluster.NewImage(), map[cluster.TopicID]TopicProof{}
+		before, p.topics = metadata.NewImage(), map[metadata.TopicID]TopicProof{}
 	}
-	for _, c := range cluster.ChangedTopics(before, stored) {
+	for _, c := range metadata.ChangedTopics(before, stored) {
 		if t := c.After; t == nil {
 			delete(p.topics, c.Before.ID)
 		} else if !IsExclusive(stored, t.ID) {
@@ -118,7 +118,7 @@ func (p *prover) setTopics(stored *cluster.Image, cut int64) {
 
 // makeReport leaves out the groups that this node no longer leads, and deleted topics. It shares the
 // lists of the last Report if they still hold.
-func (w *Writer) makeReport(image *cluster.Image) *Report {
+func (w *Writer) makeReport(image *metadata.Image) *Report {
 	p := &w.proof
 	r := &Report{Archive: w.Archive, SuspectUpTo: p.suspectUpTo, Rounds: slices.Clone(p.rounds)}
 	if image != nil {

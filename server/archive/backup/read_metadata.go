@@ -14,10 +14,10 @@ import (
 
 // Version is the cluster's metadata from a time on, without exclusive queues.
 type Version struct {
-	Image *cluster.Image
+	Image *metadata.Image
 	Time  int64 // ms since 1970
 	// Tiered are the topics that were tiered. Release b9896ac does not record them.
-	Tiered []cluster.TopicID
+	Tiered []metadata.TopicID
 
 	copyTime int64 // of the full copy that it rests on
 }
@@ -25,15 +25,15 @@ type Version struct {
 // series is a full copy of the metadata, and those of its changes that have been read.
 type series struct {
 	name    name
-	image   *cluster.Image
-	tiered  []cluster.TopicID
+	image   *metadata.Image
+	tiered  []metadata.TopicID
 	changes []changes
 }
 
 // changes is a changesTable with its records.
 type changes struct {
 	changesTable
-	cluster.Entry
+	metadata.Entry
 	name name
 }
 
@@ -115,7 +115,7 @@ func (r *Reader) series(ctx context.Context, n name) (*series, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r.timeline.path(n), err)
 	}
-	image, err := cluster.RestoreImage(table.image)
+	image, err := metadata.RestoreImage(table.image)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +162,7 @@ func (r *Reader) changes(ctx context.Context, n name) (c changes, err error) {
 	if _, _, err = r.table(ctx, n, &c.changesTable); err != nil {
 		return c, err
 	}
-	if c.Entry, err = cluster.DecodeEntry(c.entry); err != nil {
+	if c.Entry, err = metadata.DecodeEntry(c.entry); err != nil {
 		return c, fmt.Errorf("read %s: %w", r.timeline.path(n), err)
 	}
 	return c, nil
@@ -172,8 +172,8 @@ func (r *Reader) changes(ctx context.Context, n name) (c changes, err error) {
 func (s *series) versionAfter(count int) Version {
 	v := Version{Image: s.image, Time: s.name.time, Tiered: s.tiered, copyTime: s.name.time}
 	if count > 0 {
-		var records []cluster.Record
-		tiered := map[cluster.TopicID]bool{}
+		var records []metadata.Record
+		tiered := map[metadata.TopicID]bool{}
 		for _, id := range s.tiered {
 			tiered[id] = true
 		}
@@ -187,7 +187,7 @@ func (s *series) versionAfter(count int) Version {
 		}
 		last := &s.changes[count-1]
 		v.Image, v.Time = s.image.Apply(last.version, records), last.name.time
-		v.Tiered = slices.SortedFunc(maps.Keys(tiered), cluster.TopicID.Compare)
+		v.Tiered = slices.SortedFunc(maps.Keys(tiered), metadata.TopicID.Compare)
 	}
 	v.Image = WithoutExclusive(v.Image)
 	return v

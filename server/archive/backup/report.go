@@ -42,7 +42,7 @@ type GroupProof struct {
 
 // TopicProof is a topic in the metadata of the rounds from Since on.
 type TopicProof struct {
-	ID         cluster.TopicID
+	ID         metadata.TopicID
 	Partitions int32
 	Since      int64
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestConfirm(t *testing.T) {
-	a, b := raft.GroupID{Topic: cluster.TopicID{1}}, raft.GroupID{Topic: cluster.TopicID{1}, Partition: 1}
+	a, b := raft.GroupID{Topic: metadata.TopicID{1}}, raft.GroupID{Topic: metadata.TopicID{1}, Partition: 1}
 	for name, test := range map[string]struct {
 		change  func(controller, other *Report)
 		point   int64
@@ -27,7 +27,7 @@ func TestConfirm(t *testing.T) {
 		"there is no audit":  {func(c, _ *Report) { c.MetadataSince = 0 }, 0, 0},
 		"whole at two times": {func(c, o *Report) { c.Groups[0].Since, o.Rounds = 30, []int64{10, 20} }, 0, 0},
 		"a new topic": {func(c, _ *Report) {
-			c.Topics = append(c.Topics, TopicProof{ID: cluster.TopicID{2}, Partitions: 1, Since: 30})
+			c.Topics = append(c.Topics, TopicProof{ID: metadata.TopicID{2}, Partitions: 1, Since: 30})
 		}, 20, 1},
 	} {
 		controller := &Report{
@@ -61,9 +61,9 @@ func TestAConfirmedPointRestoresAtOnce(t *testing.T) {
 func TestTheProofCoversATopicThatIsCreatedDuringTheRound(t *testing.T) {
 	f := newFixture(t)
 	f.audit()
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	image.Version = f.Image.Version - 1
-	f.writer.Metadata = func(_ context.Context, confirm bool) *cluster.Image {
+	f.writer.Metadata = func(_ context.Context, confirm bool) *metadata.Image {
 		if confirm {
 			image = f.Image
 		}
@@ -167,7 +167,10 @@ func TestTheBackupShowsACopyWithoutALease(t *testing.T) {
 	past := newFixture(t)
 	past.Fill(1)
 	for node, want := range map[*fixture]bool{f: false, past: true} {
-		got, err := Ahead(t.Context(), f.Store, f.writer.Timeline, func() *cluster.Image { return node.Image }, node.Manager().Leaders())
+		got, err := Ahead(
+			t.Context(), f.Store, f.writer.Timeline, func() *metadata.Image { return node.Image },
+			node.Manager().Leaders(),
+		)
 		if f.Must(err); (got != "") != want {
 			t.Errorf("Ahead: %q, want a sign: %v", got, want)
 		}

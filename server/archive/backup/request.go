@@ -65,7 +65,7 @@ func (q *Request) Plan(ctx context.Context) (*Plan, error) {
 	if errors.Is(err, ErrNoBackup) {
 		return nil, r.explainNoPoint(ctx, q.At)
 	}
-	wanted := func(t *cluster.Topic) bool {
+	wanted := func(t *metadata.Topic) bool {
 		return t.Protected() || len(q.Topics) == 0 || slices.Contains(q.Topics, t.Name)
 	}
 	if err == nil && q.At == Latest {

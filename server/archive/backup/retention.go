@@ -109,7 +109,7 @@ func (r Retention) Expire(ctx context.Context, s store.Store, present Timeline, 
 	oldest := freezes.OldestPoint(time.Duration(r), point-time.Duration(r).Milliseconds())
 	var plan *Plan
 	if err == nil {
-		plan, err = reader.Plan(ctx, oldest, func(*cluster.Topic) bool { return true })
+		plan, err = reader.Plan(ctx, oldest, func(*metadata.Topic) bool { return true })
 	}
 	if errors.Is(err, ErrNoBackup) {
 		return nil // it is younger than the retention

@@ -11,7 +11,7 @@ import (
 )
 
 // copyOfNode2 stores a full copy of the metadata, as another controller would.
-func (f *fixture) copyOfNode2(at int64, image *cluster.Image) name {
+func (f *fixture) copyOfNode2(at int64, image *metadata.Image) name {
 	n, parts := f.writer.fullCopy(at, image)
 	n.node = 2
 	f.Must(object.Put(f.T.Context(), f.opened, f.writer.Timeline.path(n), parts))
@@ -44,7 +44,7 @@ func TestALateObjectOfADeposedControllerHidesNoChange(t *testing.T) {
 
 		// Its late changes do not bring its series back.
 		late.time, late.part = at, late.part+1
-		entry := cluster.Entry{Base: old.Version}
+		entry := metadata.Entry{Base: old.Version}
 		parts := withTable(&changesTable{version: old.Version, entry: entry.Encode()}, nil)
 		f.Must(object.Put(t.Context(), f.opened, f.writer.Timeline.path(late), parts))
 		f.newWriter()

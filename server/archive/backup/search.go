@@ -23,7 +23,7 @@ type search struct {
 	versions []name
 	stepped  []bool // by version: the step to it is known
 	known    []bool // by version: lives is right about it
-	lives    map[cluster.TopicID]*life
+	lives    map[metadata.TopicID]*life
 }
 
 // life has the first and the last version in which a topic was seen.
@@ -47,7 +47,7 @@ func (s *search) run(ctx context.Context, from, to int64) (Found, error) {
 	if first < 0 {
 		return Found{}, nil
 	}
-	s.versions, s.lives = s.versions[first:], map[cluster.TopicID]*life{}
+	s.versions, s.lives = s.versions[first:], map[metadata.TopicID]*life{}
 	s.stepped, s.known = make([]bool, len(s.versions)), make([]bool, len(s.versions))
 	if err := s.readIndexes(ctx); err != nil {
 		return Found{}, err
@@ -66,7 +66,7 @@ func (s *search) versionAt(at int64) int {
 
 // see notes that a version has a topic.
 func (s *search) see(version int, t Outline) {
-	if t.ID == cluster.CoordinatorTopic || s.wanted != nil && !slices.Contains(s.wanted, t.Name) {
+	if t.ID == metadata.CoordinatorTopic || s.wanted != nil && !slices.Contains(s.wanted, t.Name) {
 		return
 	}
 	l := s.lives[t.ID]

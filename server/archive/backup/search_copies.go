@@ -121,7 +121,7 @@ func (s *search) spans(snapshots []int64) (due []int, doubtful []copySpan) {
 
 // copyTopics are the topics of a full copy.
 type copyTopics struct {
-	topics []cluster.Topic // nil: the copy must be read whole
+	topics []metadata.Topic // nil: the copy must be read whole
 	bytes  int64           // that were read
 }
 
@@ -161,6 +161,6 @@ func (s *search) readTopics(ctx context.Context, version int) (copyTopics, error
 	rest := &io.LimitedReader{R: body, N: size}
 	start := bufio.NewReaderSize(rest, 1<<10)
 	_, _ = start.Discard(len(object.AppendTable(nil, new(metadataTable))))
-	topics, _ := cluster.ReadSnapshotTopics(start) // the reading of the whole copy reports an error
+	topics, _ := metadata.ReadSnapshotTopics(start) // the reading of the whole copy reports an error
 	return copyTopics{topics, size - rest.N}, nil
 }

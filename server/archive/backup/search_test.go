@@ -12,21 +12,23 @@ import (
 	"balsa/server/metadata"
 )
 
-func newTopic(n int, name string) cluster.TopicCreated {
-	id := cluster.TopicID{9, byte(n), byte(n >> 8), byte(n >> 16)}
-	return cluster.TopicCreated{Topic: cluster.Topic{ID: id, Name: name, Partitions: make([]cluster.Partition, 1)}}
+func newTopic(n int, name string) metadata.TopicCreated {
+	id := metadata.TopicID{9, byte(n), byte(n >> 8), byte(n >> 16)}
+	return metadata.TopicCreated{Topic: metadata.Topic{ID: id, Name: name, Partitions: make([]metadata.Partition, 1)}}
 }
 
 // writeCopies writes a week of full copies, as release 0.5 does, and returns their times. Topic "long"
 // lives from a tenth to half of the week, and "brief" only in the copy after a third. With churn each
 // copy has a new topic.
 func (f *fixture) writeCopies(copies int, churn bool) (times []int64) {
-	image := f.Image.Apply(2, []cluster.Record{
-		cluster.ConfigChanged{Scope: cluster.ScopeGroup, Group: "g", Key: "k", Value: new(strings.Repeat("x", 20_000))},
+	image := f.Image.Apply(2, []metadata.Record{
+		metadata.ConfigChanged{
+			Scope: metadata.ScopeGroup, Group: "g", Key: "k", Value: new(strings.Repeat("x", 20_000)),
+		},
 	})
 	for i := range copies {
 		at := f.now.Add(7 * 24 * time.Hour / time.Duration(copies) * time.Duration(i)).UnixMilli()
-		var topics []cluster.Record
+		var topics []metadata.Record
 		if copies/10 <= i && i < copies/2 {
 			topics = append(topics, newTopic(copies, "long"))
 		}

@@ -33,10 +33,10 @@ func IsSegmentLoss(err error) bool {
 // WereTiered returns the topics that the old cluster tiered. The backup names those of its point.
 // The sizes of the segments tell of earlier times and earlier releases: only a tiered topic uploads
 // the rest of a sealed file, and all others wait until they can fill an object.
-func (p *Plan) WereTiered() map[cluster.TopicID]bool {
+func (p *Plan) WereTiered() map[metadata.TopicID]bool {
 	const slack = 1 << 10 // a segment leaves out the internal entries at its ends
 	isRest := func(s catalog.Segment) bool { return s.Bytes < object.MaxBytes-slack }
-	tiered := map[cluster.TopicID]bool{}
+	tiered := map[metadata.TopicID]bool{}
 	for _, id := range p.Tiered {
 		tiered[id] = true
 	}
@@ -50,7 +50,7 @@ func (p *Plan) WereTiered() map[cluster.TopicID]bool {
 
 // IsTiered reports whether the segments of a restored topic belong in an archive: it is tiered by
 // its present config, or it was tiered and its config does not rule that out.
-func IsTiered(c *cluster.TopicConfig, was bool) bool {
+func IsTiered(c *metadata.TopicConfig, was bool) bool {
 	return c.Tiered || was && !c.CleanupCompact && !c.CleanupAck && !c.DeleteArchived
 }
 

@@ -23,7 +23,7 @@ const transactionMargin = time.Minute
 // WholeTransactions returns the last point up to a given one at which the wanted topics have no partial
 // transaction. It fails with ErrIncomplete if that is much earlier, or if the store may have lost the
 // proof of the given point.
-func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func(*cluster.Topic) bool) (int64, error) {
+func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func(*metadata.Topic) bool) (int64, error) {
 	v, err := r.Version(ctx, point)
 	if err != nil {
 		return 0, err
@@ -57,7 +57,7 @@ func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func
 
 // lostProof returns the reason why the store may have lost the confirmation of a point, or "". The cluster
 // may have reported that point, so a restore must not end before it unasked.
-func (r *Reader) lostProof(ctx context.Context, point int64, image *cluster.Image) (string, error) {
+func (r *Reader) lostProof(ctx context.Context, point int64, image *metadata.Image) (string, error) {
 	if r.mayBeConfirmed(point) {
 		return "the leases do not say which rounds were confirmed then", nil
 	}
@@ -75,7 +75,7 @@ func (r *Reader) lostProof(ctx context.Context, point int64, image *cluster.Imag
 
 // goBack returns the earlier of two points. But if the store has lost an object that the later one needs,
 // it returns that, so that the restore names the loss.
-func (r *Reader) goBack(ctx context.Context, point, earlier int64, wanted func(*cluster.Topic) bool) (int64, error) {
+func (r *Reader) goBack(ctx context.Context, point, earlier int64, wanted func(*metadata.Topic) bool) (int64, error) {
 	p, err := r.Plan(ctx, point, wanted)
 	if err != nil {
 		return 0, err

@@ -37,7 +37,7 @@ func (w *Writer) planVouch(at int64, chains []*chain) (v vouch) {
 	current := func(c *chain) bool { return c.current || c.isCurrent() }
 	v.periodic = len(w.chains) > 0 && w.isVouchDue(at)
 	v.whole = !slices.ContainsFunc(chains, func(c *chain) bool { return !current(c) || c.givenUp })
-	if v.periodic && v.whole && w.Journal.latest().Feature(cluster.FeatureQueue) >= changesLevel {
+	if v.periodic && v.whole && w.Journal.latest().Feature(metadata.FeatureQueue) >= changesLevel {
 		v.since = w.listedAll
 	}
 	all := v.periodic && v.since == 0

@@ -24,7 +24,7 @@ const (
 
 // storedMetadata is the metadata that this node has stored without a break, as the controller.
 type storedMetadata struct {
-	image    *cluster.Image // nil: none
+	image    *metadata.Image // nil: none
 	last     name           // its object
 	copyTime int64          // of the series' full copy
 	room     int64          // for further changes in the series; see objectCost
@@ -37,7 +37,7 @@ type storedMetadata struct {
 }
 
 // writeMetadata stores the changes of the metadata. image is nil unless this node leads its group.
-func (w *Writer) writeMetadata(ctx context.Context, at int64, image *cluster.Image) error {
+func (w *Writer) writeMetadata(ctx context.Context, at int64, image *metadata.Image) error {
 	m := &w.metadata
 	if image == nil {
 		w.endMetadata(ctx)
@@ -84,8 +84,8 @@ func (w *Writer) storeMetadata(ctx context.Context, at int64, inFull bool) error
 	}
 	n, parts := m.last, []object.Part(nil)
 	// The configs of brokers can change which topics are tiered.
-	if !inFull && unbroken && n.part != partAlone && cluster.SameBrokerConfigs(m.image, image) {
-		entry := cluster.Entry{Base: m.image.Version, Records: records}
+	if !inFull && unbroken && n.part != partAlone && metadata.SameBrokerConfigs(m.image, image) {
+		entry := metadata.Entry{Base: m.image.Version, Records: records}
 		parts = withTable(&changesTable{image.Version, topics, entry.Encode()}, nil)
 		n.time, n.part, m.room = at, n.part+1, m.room-objectCost-object.Size(parts)
 	}
@@ -104,9 +104,9 @@ func (w *Writer) storeMetadata(ctx context.Context, at int64, inFull bool) error
 }
 
 // fullCopy returns an object with a whole image.
-func (w *Writer) fullCopy(at int64, image *cluster.Image) (name, []object.Part) {
+func (w *Writer) fullCopy(at int64, image *metadata.Image) (name, []object.Part) {
 	part := partFirst // it keeps the exclusive queues, because later records may refer to them
-	if image.Feature(cluster.FeatureQueue) < changesLevel {
+	if image.Feature(metadata.FeatureQueue) < changesLevel {
 		part, image = partAlone, WithoutExclusive(image)
 	}
 	var tiered tieredTable
@@ -120,8 +120,8 @@ func (w *Writer) fullCopy(at int64, image *cluster.Image) (name, []object.Part) 
 }
 
 // topicChanges returns the topics that differ between two images, without exclusive queues.
-func (w *Writer) topicChanges(before, after *cluster.Image) (changes []topicChange) {
-	for _, c := range cluster.ChangedTopics(before, after) {
+func (w *Writer) topicChanges(before, after *metadata.Image) (changes []topicChange) {
+	for _, c := range metadata.ChangedTopics(before, after) {
 		t := cmp.Or(c.After, c.Before)
 		if !IsExclusive(before, t.ID) && !IsExclusive(after, t.ID) {
 			changes = append(changes, topicChange{outlineOf(t), c.After == nil, c.After != nil && w.IsTiered(after, t)})

@@ -38,10 +38,10 @@ type Config struct {
 	PlanCut   func(time.Time) // raft.Host.PlanCut
 	// Metadata returns the latest metadata if this node leads its group, and else nil. With confirm
 	// it first makes sure that there is no later leader.
-	Metadata func(ctx context.Context, confirm bool) *cluster.Image
+	Metadata func(ctx context.Context, confirm bool) *metadata.Image
 	Epoch    func() log.Epoch // of the metadata's group
 	Journal  *Journal         // observes the same metadata
-	IsTiered func(*cluster.Image, *cluster.Topic) bool
+	IsTiered func(*metadata.Image, *metadata.Topic) bool
 	// LacksSegments reports whether the store has lost segments of a partition that no disk has.
 	LacksSegments func(raft.GroupID) bool
 	// Idle reports whether all nodes are idle.

@@ -33,7 +33,7 @@ type inventoryFixture struct {
 	*testing.T
 	store  *storetest.Memory
 	plog   *log.Log
-	image  *cluster.Image
+	image  *metadata.Image
 	view   replica.View
 	leader replica.Leader
 	leads  raft.NodeID
@@ -48,11 +48,11 @@ func (f *inventoryFixture) must(err error) {
 
 func newInventoryFixture(t *testing.T) *inventoryFixture {
 	f := &inventoryFixture{
-		T: t, store: storetest.New(), image: cluster.NewImage(),
+		T: t, store: storetest.New(), image: metadata.NewImage(),
 		view: replica.View{Catalog: new(catalog.Catalog)}, leads: 1,
 	}
-	topic := &cluster.Topic{ID: cluster.TopicID{7}, Name: "t", Partitions: make([]cluster.Partition, 1)}
-	f.image.Topics[topic.ID], f.image.TopicsByName["t"], f.image.Brokers[1] = topic, topic, cluster.Broker{}
+	topic := &metadata.Topic{ID: metadata.TopicID{7}, Name: "t", Partitions: make([]metadata.Partition, 1)}
+	f.image.Topics[topic.ID], f.image.TopicsByName["t"], f.image.Brokers[1] = topic, topic, metadata.Broker{}
 	f.leader = replica.Leader{ID: raft.GroupID{Topic: topic.ID}, Epoch: 1, View: func() replica.View { return f.view }}
 	var err error
 	f.plog, _, err = log.Open("/log", log.Options{FS: vfs.NewMem()})
@@ -83,7 +83,7 @@ func (f *inventoryFixture) path(segment int) string {
 
 func (f *inventoryFixture) writer(node raft.NodeID, timeline int) *InventoryWriter {
 	return NewInventoryWriter(InventoryConfig{
-		Store: f.store, Node: node, Timeline: timeline, Image: func() *cluster.Image { return f.image },
+		Store: f.store, Node: node, Timeline: timeline, Image: func() *metadata.Image { return f.image },
 		Health:  health.NewBoard(slog.New(slog.DiscardHandler)),
 		Version: func() uint64 { return f.image.Version },
 		Led: replica.Source{
@@ -188,7 +188,7 @@ func TestRetentionDuringTheCheck(t *testing.T) {
 
 func TestLeadersAndTimelines(t *testing.T) {
 	f := newInventoryFixture(t)
-	f.image.Brokers[2] = cluster.Broker{}
+	f.image.Brokers[2] = metadata.Broker{}
 	f.writer(1, 1).Finish(t.Context())
 	f.leads = raft.NoNode
 	f.writer(1, 1).Finish(t.Context()) // after a restart

@@ -26,7 +26,7 @@ type InventoryConfig struct {
 	Timeline int
 	Led      replica.Source
 	// Image returns the node's metadata. Version is cheaper, and changes whenever that does.
-	Image   func() *cluster.Image
+	Image   func() *metadata.Image
 	Version func() uint64
 	Health  *health.Board
 }

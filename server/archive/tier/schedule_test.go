@@ -30,12 +30,12 @@ func TestIdlePartitionsCostNothing(t *testing.T) {
 	for _, partitions := range []int{3, 30} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t)
-			f.AddIdle(cluster.TopicID{8}, partitions)
+			f.AddIdle(metadata.TopicID{8}, partitions)
 			var visits, requests atomic.Int64
 			f.tier.Led, f.tier.Backup = f.Counted(&visits), true
 			inventory := NewInventoryWriter(InventoryConfig{
 				Store: f.Store, Node: 1, Timeline: 1, Led: f.tier.Led, Health: f.Health,
-				Image: func() *cluster.Image { return f.Image }, Version: func() uint64 { return 1 },
+				Image: func() *metadata.Image { return f.Image }, Version: func() uint64 { return 1 },
 			})
 			run(t, f.tier.Run, inventory.Run)
 			time.Sleep(time.Minute)
@@ -72,7 +72,7 @@ func TestNewTopicsCostTheInventoryNoMoreInALargeCluster(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newInventoryFixture(t)
 			for i := range topics {
-				f.image.TopicsByName[fmt.Sprint(i)] = &cluster.Topic{Name: fmt.Sprint(i)}
+				f.image.TopicsByName[fmt.Sprint(i)] = &metadata.Topic{Name: fmt.Sprint(i)}
 			}
 			w := f.writer(1, 1)
 			w.Version = func() uint64 { return uint64(time.Now().Unix()) }

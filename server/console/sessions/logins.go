@@ -29,7 +29,7 @@ var (
 // Safe for concurrent use.
 type Logins struct {
 	mu     sync.Mutex
-	image  *cluster.Image            // the latest one, which requests may not see yet; guarded by mu
+	image  *metadata.Image            // the latest one, which requests may not see yet; guarded by mu
 	users  map[string]*lifetime      // of the passwords, all of image; guarded by mu
 	tokens map[string]*tokenLifetime // those that a front end has asked for; guarded by mu
 }
@@ -66,9 +66,9 @@ func endedContext(cause error) context.Context {
 	return ctx
 }
 
-// NewLogins returns the Logins of an empty cluster. Pass it to cluster.Machine.Observe.
+// NewLogins returns the Logins of an empty cluster. Pass it to metadata.Machine.Observe.
 func NewLogins() *Logins {
-	return &Logins{image: cluster.NewImage(), users: map[string]*lifetime{}, tokens: map[string]*tokenLifetime{}}
+	return &Logins{image: metadata.NewImage(), users: map[string]*lifetime{}, tokens: map[string]*tokenLifetime{}}
 }
 
 // Password returns a context that ends when a user is deleted or gets another password. seen is the
@@ -107,32 +107,32 @@ func (l *Logins) Token(id string) context.Context {
 func (l *Logins) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.image = cluster.NewImage()
+	l.image = metadata.NewImage()
 	for id := range l.tokens {
 		l.checkToken(id)
 	}
 }
 
-// Applied implements cluster.Observer.
-func (l *Logins) Applied(img *cluster.Image, records []cluster.Record) {
+// Applied implements metadata.Observer.
+func (l *Logins) Applied(img *metadata.Image, records []metadata.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.image = img
 	for _, r := range records {
 		switch r := r.(type) {
-		case cluster.SCRAMChanged:
+		case metadata.SCRAMChanged:
 			l.changeUser(r.User)
-		case cluster.TokenSet:
+		case metadata.TokenSet:
 			l.checkToken(r.Token.ID)
-		case cluster.TokenDeleted:
+		case metadata.TokenDeleted:
 			l.checkToken(r.ID)
 		}
 	}
 }
 
-// Restored implements cluster.Observer. A snapshot does not tell a new password from a new user of
+// Restored implements metadata.Observer. A snapshot does not tell a new password from a new user of
 // the same name, so a user with other credentials counts as deleted.
-func (l *Logins) Restored(img *cluster.Image) {
+func (l *Logins) Restored(img *metadata.Image) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	before := l.image
@@ -152,7 +152,7 @@ func (l *Logins) Restored(img *cluster.Image) {
 	}
 }
 
-func sameCredential(a, b cluster.SCRAMCredential) bool {
+func sameCredential(a, b metadata.SCRAMCredential) bool {
 	return string(a.StoredKey) == string(b.StoredKey)
 }
 
@@ -192,7 +192,7 @@ func (l *Logins) checkToken(id string) {
 		delete(l.tokens, id)
 		return
 	}
-	if last := min(stored.ExpiryTime, stored.MaxTime); last != cluster.Never {
+	if last := min(stored.ExpiryTime, stored.MaxTime); last != metadata.Never {
 		t.expiry = time.AfterFunc(timers.Toward(time.Now(), time.UnixMilli(last+1)), func() {
 			l.mu.Lock()
 			defer l.mu.Unlock()

@@ -16,11 +16,11 @@ import (
 // node is a Logins on its Machine.
 type node struct {
 	*Logins
-	machine *cluster.Machine
+	machine *metadata.Machine
 }
 
 func newNode() node {
-	n := node{NewLogins(), cluster.NewMachine()}
+	n := node{NewLogins(), metadata.NewMachine()}
 	n.machine.Observe(n.Logins)
 	return n
 }
@@ -28,21 +28,23 @@ func newNode() node {
 func (n node) version() uint64 { return n.machine.Image().Version }
 
 // apply applies one entry for each record, all in one batch. Readers see only the last image.
-func (n node) apply(records ...cluster.Record) {
+func (n node) apply(records ...metadata.Record) {
 	var entries []raft.Entry
 	for i, r := range records {
 		base := n.version() + uint64(i)
-		entry := cluster.Entry{Base: base, Records: []cluster.Record{r}}
+		entry := metadata.Entry{Base: base, Records: []metadata.Record{r}}
 		entries = append(entries, raft.Entry{Index: log.Index(base + 1), Payload: entry.Encode()})
 	}
 	n.machine.Apply(entries)
 }
 
 // password sets the password of a user; the empty one deletes the user.
-func password(user, text string) cluster.Record {
-	r := cluster.SCRAMChanged{User: user, Mechanism: cluster.SCRAMSHA256}
+func password(user, text string) metadata.Record {
+	r := metadata.SCRAMChanged{User: user, Mechanism: metadata.SCRAMSHA256}
 	if text != "" {
-		r.Credential = &cluster.SCRAMCredential{Salt: []byte("salt"), StoredKey: []byte(text), ServerKey: []byte(text), Iterations: 4096}
+		r.Credential = &metadata.SCRAMCredential{
+			Salt: []byte("salt"), StoredKey: []byte(text), ServerKey: []byte(text), Iterations: 4096,
+		}
 	}
 	return r
 }
@@ -56,14 +58,14 @@ func wantEnd(ctx context.Context, t *testing.T, what string, want error) {
 
 func TestUsersAndPasswords(t *testing.T) {
 	for name, test := range map[string]struct {
-		changes []cluster.Record
+		changes []metadata.Record
 		session error
 	}{
-		"another user changes": {[]cluster.Record{password("bob", "b"), password("bob", "")}, nil},
-		"a new password":       {[]cluster.Record{password("ada", "b")}, errNewPassword},
-		"deleted":              {[]cluster.Record{password("ada", "")}, errUserDeleted},
+		"another user changes": {[]metadata.Record{password("bob", "b"), password("bob", "")}, nil},
+		"a new password":       {[]metadata.Record{password("ada", "b")}, errNewPassword},
+		"deleted":              {[]metadata.Record{password("ada", "")}, errUserDeleted},
 		"deleted and there again": {
-			[]cluster.Record{password("ada", ""), password("ada", "a")}, errUserDeleted,
+			[]metadata.Record{password("ada", ""), password("ada", "a")}, errUserDeleted,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -84,7 +86,7 @@ func TestUsersAndPasswords(t *testing.T) {
 func TestSnapshot(t *testing.T) {
 	behind, ahead := newNode(), newNode()
 	for _, n := range []node{behind, ahead} {
-		n.apply(cluster.ClusterIDSet{ID: "c"}, password("same", "a"), password("changed", "a"), password("gone", "a"))
+		n.apply(metadata.ClusterIDSet{ID: "c"}, password("same", "a"), password("changed", "a"), password("gone", "a"))
 	}
 	logins := map[string]context.Context{}
 	for _, user := range []string{"same", "changed", "gone"} {
@@ -103,8 +105,8 @@ func TestSnapshot(t *testing.T) {
 
 func TestTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		set := func(id string, valid time.Duration) cluster.Record {
-			return cluster.TokenSet{Token: cluster.DelegationToken{
+		set := func(id string, valid time.Duration) metadata.Record {
+			return metadata.TokenSet{Token: metadata.DelegationToken{
 				ID: id, HMAC: []byte(id), Owner: acl.User("ada"), Requester: acl.User("ada"),
 				ExpiryTime: time.Now().Add(valid).UnixMilli(), MaxTime: time.Now().Add(24 * time.Hour).UnixMilli(),
 			}}
@@ -112,7 +114,7 @@ func TestTokens(t *testing.T) {
 		n := newNode()
 		n.apply(set("renewed", time.Hour), set("shortened", time.Hour), set("deleted", time.Hour))
 		renewed, shortened, deleted := n.Token("renewed"), n.Token("shortened"), n.Token("deleted")
-		n.apply(set("renewed", 2*time.Hour), set("shortened", time.Minute), cluster.TokenDeleted{ID: "deleted"})
+		n.apply(set("renewed", 2*time.Hour), set("shortened", time.Minute), metadata.TokenDeleted{ID: "deleted"})
 		wantEnd(deleted, t, "deleted", errTokenEnded)
 		wantEnd(n.Token("unknown"), t, "unknown", errTokenEnded)
 		begin := time.Now()

@@ -1,5 +1,5 @@
 // Package controller runs the cluster's controller on one node. While this node leads the metadata
-// group, it decides requests with package cluster. Otherwise it forwards them to the leader. It
+// group, it decides requests with package metadata. Otherwise it forwards them to the leader. It
 // also keeps this node registered.
 //
 // If the leader goes away, a request is tried again. A request that changes topics, configs,
@@ -45,9 +45,9 @@ const (
 // Options are the settings of a Controller and its access to the rest of the broker. Only Confirm
 // and Timeout are optional.
 type Options struct {
-	Broker  cluster.Broker   // this node's registration
-	Machine *cluster.Machine // of the metadata group
-	Decider *cluster.Decider // used by nobody else
+	Broker  metadata.Broker   // this node's registration
+	Machine *metadata.Machine // of the metadata group
+	Decider *metadata.Decider // used by nobody else
 	// Cluster returns the id of the cluster that this node's data belongs to, or "" if it has none
 	// yet. A cluster with another id refuses to register this node.
 	Cluster func() string
@@ -109,7 +109,7 @@ type answer struct {
 type unknownOutcome struct {
 	cause   error
 	nonce   uint64
-	outcome <-chan cluster.Outcome
+	outcome <-chan metadata.Outcome
 	answer  answer // valid if the outcome is Applied
 }
 
@@ -133,12 +133,12 @@ type inquiry struct {
 	identity
 }
 
-// Do answers a controller request (see cluster.Served), here or on the leader. It returns when this
+// Do answers a controller request (see metadata.Served), here or on the leader. It returns when this
 // node's image has the change.
 //
 // The error is ctx's or wraps a *kerr.Error: NotController if no leader got the request in time,
 // RequestTimedOut if the outcome is unknown, or PolicyViolation if the whole request is refused
-// (see cluster.Decider.Decide).
+// (see metadata.Decider.Decide).
 func (c *Controller) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return c.DoFor(ctx, acl.Anonymous, req)
 }
@@ -146,8 +146,8 @@ func (c *Controller) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 // DoFor is Do for a client that has authenticated. That matters for delegation tokens, and users
 // are served round-robin.
 func (c *Controller) DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
-	if !cluster.Served(req.Key()) {
-		return nil, fmt.Errorf("%w: %s", cluster.ErrNotServed, kmsg.NameForKey(req.Key()))
+	if !metadata.Served(req.Key()) {
+		return nil, fmt.Errorf("%w: %s", metadata.ErrNotServed, kmsg.NameForKey(req.Key()))
 	}
 	within, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -240,7 +240,7 @@ func (p *proposals) applied() (answer, bool) {
 	return answer{}, false
 }
 
-func (p *proposals) forget(m *cluster.Machine) {
+func (p *proposals) forget(m *metadata.Machine) {
 	for _, u := range *p {
 		m.Forget(u.nonce)
 	}

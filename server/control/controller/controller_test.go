@@ -60,7 +60,8 @@ func TestClusterComesUp(t *testing.T) {
 		}
 		synctest.Wait()
 		img := f.node(1).Machine.Image()
-		if img.ClusterID == "" || len(img.Brokers) != 3 || len(img.Topics[cluster.CoordinatorTopic].Partitions) != cluster.CoordinatorShards {
+		if img.ClusterID == "" || len(img.Brokers) != 3 ||
+			len(img.Topics[metadata.CoordinatorTopic].Partitions) != metadata.CoordinatorShards {
 			t.Errorf("image %+v", img)
 		}
 		for _, n := range f.nodes[1:] {
@@ -88,7 +89,7 @@ func TestDoOnEveryNode(t *testing.T) {
 		if code, err := f.create(t.Context(), 3, "forwarded"); code != kerr.TopicAlreadyExists.Code || err != nil {
 			t.Errorf("again: code %d, %v", code, err)
 		}
-		if _, err := f.node(2).Do(t.Context(), kmsg.NewPtrMetadataRequest()); !errors.Is(err, cluster.ErrNotServed) {
+		if _, err := f.node(2).Do(t.Context(), kmsg.NewPtrMetadataRequest()); !errors.Is(err, metadata.ErrNotServed) {
 			t.Errorf("Metadata: %v", err)
 		}
 	})
@@ -268,7 +269,12 @@ func TestOutdatedDecisionIsMadeAgain(t *testing.T) {
 		f.onPropose = func(raft.NodeID) (error, bool) {
 			f.onPropose = nil
 			img := f.node(1).Machine.Image()
-			f.commit(cluster.Entry{Base: img.Version, Nonce: 1, Records: []cluster.Record{cluster.ProducerIDsAllocated{Next: 1000}}}.Encode())
+			f.commit(
+				metadata.Entry{
+					Base: img.Version, Nonce: 1,
+					Records: []metadata.Record{metadata.ProducerIDsAllocated{Next: 1000}},
+				}.Encode(),
+			)
 			return nil, true
 		}
 		req := kmsg.NewPtrAllocateProducerIDsRequest()

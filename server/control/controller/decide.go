@@ -26,7 +26,9 @@ func (c *Controller) awaitOwn(ctx context.Context, req inquiry) (leave func(), e
 
 // decide makes a decision from the current image and replicates it. It returns when the decision is
 // applied here. Decisions are made one at a time, so each sees the changes of the previous one.
-func (c *Controller) decide(ctx context.Context, request identity, decide func(*cluster.Image) (cluster.Decision, error)) (answer, error) {
+func (c *Controller) decide(
+	ctx context.Context, request identity, decide func(*metadata.Image) (metadata.Decision, error),
+) (answer, error) {
 	select {
 	case c.deciding <- struct{}{}:
 	case <-ctx.Done():
@@ -56,9 +58,9 @@ func (c *Controller) decide(ctx context.Context, request identity, decide func(*
 
 // logDeletions logs the topics of img that records have deleted. Exclusive and auto-delete queues come and
 // go with their clients, so their end is routine.
-func (c *Controller) logDeletions(img *cluster.Image, records []cluster.Record) {
+func (c *Controller) logDeletions(img *metadata.Image, records []metadata.Record) {
 	for _, r := range records {
-		deleted, ok := r.(cluster.TopicDeleted)
+		deleted, ok := r.(metadata.TopicDeleted)
 		t := img.Topics[deleted.ID]
 		if !ok || t == nil {
 			continue
@@ -70,10 +72,12 @@ func (c *Controller) logDeletions(img *cluster.Image, records []cluster.Record) 
 }
 
 // replicate proposes a decision that was made from the image with the version base.
-func (c *Controller) replicate(ctx context.Context, base, nonce uint64, d cluster.Decision) (a answer, applied bool, err error) {
+func (c *Controller) replicate(
+	ctx context.Context, base, nonce uint64, d metadata.Decision,
+) (a answer, applied bool, err error) {
 	outcome := c.Machine.Expect(nonce)
 	u := &unknownOutcome{nonce: nonce, outcome: outcome, answer: answer{response: d.Response}}
-	err = c.Propose(ctx, cluster.Entry{Base: base, Nonce: nonce, Records: d.Records}.Encode())
+	err = c.Propose(ctx, metadata.Entry{Base: base, Nonce: nonce, Records: d.Records}.Encode())
 	switch {
 	case errors.Is(err, raft.ErrNotLeader):
 		c.Machine.Forget(nonce) // it was certainly not written

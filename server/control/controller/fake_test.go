@@ -56,14 +56,14 @@ func (f *fakeCluster) newNode(id raft.NodeID, incarnation byte, n int) *Controll
 	random := rand.New(rand.NewPCG(uint64(id), uint64(incarnation)))
 	var nonce sync.Mutex
 	nonces := rand.New(rand.NewPCG(uint64(incarnation), uint64(id)))
-	machine := cluster.NewMachine()
+	machine := metadata.NewMachine()
 	return New(Options{
-		Broker: cluster.Broker{
+		Broker: metadata.Broker{
 			ID: id, Incarnation: [16]byte{incarnation}, Host: "host", Port: 9092, PeerAddress: c.PeerAddress(),
 		},
 		Machine: machine,
 		Cluster: func() string { return machine.Image().ClusterID },
-		Decider: cluster.NewDecider(&c, func(raft.NodeID) bool { return true }, random),
+		Decider: metadata.NewDecider(&c, func(raft.NodeID) bool { return true }, random),
 		Propose: func(_ context.Context, payload []byte) error { return f.propose(id, payload) },
 		Call:    f.call,
 		Nonce: func() uint64 {
@@ -134,10 +134,10 @@ func (f *fakeCluster) elect(id raft.NodeID) {
 
 // fewFeatures are those of a broker that supports none of balsa's own.
 var fewFeatures = featureList{
-	{Name: cluster.FeatureGroup, Max: 1},
-	{Name: cluster.FeatureMetadata, Min: 7, Max: 30},
-	{Name: cluster.FeatureShare, Max: 1},
-	{Name: cluster.FeatureTransaction, Max: 2},
+	{Name: metadata.FeatureGroup, Max: 1},
+	{Name: metadata.FeatureMetadata, Min: 7, Max: 30},
+	{Name: metadata.FeatureShare, Max: 1},
+	{Name: metadata.FeatureTransaction, Max: 2},
 }
 
 func (f *fakeCluster) call(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {

@@ -25,10 +25,10 @@ var errUnknownBrokers = errors.New("it is not known whether all brokers support 
 // answer decides a request on the leader. If the request raises features, it asks all brokers
 // before: one of an earlier release would end at the records that a feature brings.
 func (c *Controller) answer(ctx context.Context, epoch log.Epoch, req inquiry) (answer, error) {
-	var old *cluster.OldBroker
-	var raises []cluster.FeatureSet
-	var brokers map[raft.NodeID]cluster.Broker // that support what the request raises
-	decide := func(img *cluster.Image) (cluster.Decision, error) {
+	var old *metadata.OldBroker
+	var raises []metadata.FeatureSet
+	var brokers map[raft.NodeID]metadata.Broker // that support what the request raises
+	decide := func(img *metadata.Image) (metadata.Decision, error) {
 		d, err := c.Decider.DecideFor(img, req.Request, req.by, old)
 		if err != nil {
 			return d, &refused{err}
@@ -63,12 +63,14 @@ func (c *Controller) answer(ctx context.Context, epoch log.Epoch, req inquiry) (
 	}
 }
 
-func sameProcess(a, b cluster.Broker) bool { return a.Incarnation == b.Incarnation }
+func sameProcess(a, b metadata.Broker) bool { return a.Incarnation == b.Incarnation }
 
 // findOld returns a broker that does not support the raised features, or nil if all do.
-func (c *Controller) findOld(ctx context.Context, brokers map[raft.NodeID]cluster.Broker, raised []cluster.FeatureSet) *cluster.OldBroker {
+func (c *Controller) findOld(
+	ctx context.Context, brokers map[raft.NodeID]metadata.Broker, raised []metadata.FeatureSet,
+) *metadata.OldBroker {
 	ids := slices.Sorted(maps.Keys(brokers))
-	found := make([]*cluster.OldBroker, len(ids))
+	found := make([]*metadata.OldBroker, len(ids))
 	var wg sync.WaitGroup
 	for i, id := range ids {
 		if id != c.Broker.ID {
@@ -76,7 +78,7 @@ func (c *Controller) findOld(ctx context.Context, brokers map[raft.NodeID]cluste
 		}
 	}
 	wg.Wait()
-	i := slices.IndexFunc(found, func(old *cluster.OldBroker) bool { return old != nil })
+	i := slices.IndexFunc(found, func(old *metadata.OldBroker) bool { return old != nil })
 	if i < 0 {
 		return nil
 	}
@@ -85,14 +87,16 @@ func (c *Controller) findOld(ctx context.Context, brokers map[raft.NodeID]cluste
 
 // askFeatures returns a broker if it says that it does not support the raised features. One that does not
 // answer is no obstacle: a request can raise only levels that every supported release has.
-func (c *Controller) askFeatures(ctx context.Context, broker raft.NodeID, raised []cluster.FeatureSet) *cluster.OldBroker {
+func (c *Controller) askFeatures(
+	ctx context.Context, broker raft.NodeID, raised []metadata.FeatureSet,
+) *metadata.OldBroker {
 	features, err := peer.Call(ctx, c.peers, broker, featuresService, peer.Empty{})
 	if err != nil {
 		return nil
 	}
 	for _, f := range raised {
-		if reason := cluster.Unsupported(features, f.Name, f.Level); reason != "" {
-			return &cluster.OldBroker{ID: broker, Feature: f.Name, Reason: reason}
+		if reason := metadata.Unsupported(features, f.Name, f.Level); reason != "" {
+			return &metadata.OldBroker{ID: broker, Feature: f.Name, Reason: reason}
 		}
 	}
 	return nil
@@ -101,17 +105,17 @@ func (c *Controller) askFeatures(ctx context.Context, broker raft.NodeID, raised
 // ServeFeatures returns the features of this release, as a handler for raft.Host.Handle.
 func ServeFeatures(ctx context.Context, from raft.NodeID, payload []byte) ([]byte, error) {
 	return peer.Encoded(featuresService, func(context.Context, raft.NodeID, peer.Empty) (featureList, error) {
-		return cluster.SupportedFeatures(), nil
+		return metadata.SupportedFeatures(), nil
 	})(ctx, from, payload)
 }
 
 const featuresService peer.Service[peer.Empty, featureList] = peer.Features
 
-type featureList []cluster.Feature
+type featureList []metadata.Feature
 
 // Fields implements peer.Message.
 func (l *featureList) Fields(f *peer.Fields) {
-	peer.List(f, (*[]cluster.Feature)(l), 3, func(feature *cluster.Feature) {
+	peer.List(f, (*[]metadata.Feature)(l), 3, func(feature *metadata.Feature) {
 		f.Str(&feature.Name)
 		peer.Int(f, &feature.Min)
 		peer.Int(f, &feature.Max)

@@ -43,22 +43,22 @@ func TestFeatureWaitsForAllBrokers(t *testing.T) {
 			}
 			return ""
 		}
-		level := func() int16 { return f.node(1).Machine.Image().Feature(cluster.FeatureStreams) }
+		level := func() int16 { return f.node(1).Machine.Image().Feature(metadata.FeatureStreams) }
 		f.old[3] = true
-		if message := set(1, cluster.FeatureStreams, 0); message != "" || level() != 0 {
+		if message := set(1, metadata.FeatureStreams, 0); message != "" || level() != 0 {
 			t.Fatalf("switched off: %q, level %d", message, level())
 		}
 		want := "Invalid update version 1 for feature streams.version. Broker 3 does not support this feature."
 		for _, through := range []raft.NodeID{1, 2} {
-			if message := set(through, cluster.FeatureStreams, 1); !strings.HasSuffix(message, want) || level() != 0 {
+			if message := set(through, metadata.FeatureStreams, 1); !strings.HasSuffix(message, want) || level() != 0 {
 				t.Errorf("through node %d: %q, level %d", through, message, level())
 			}
 		}
-		if message := set(1, cluster.FeatureShare, 0) + set(1, cluster.FeatureShare, 1); message != "" {
+		if message := set(1, metadata.FeatureShare, 0) + set(1, metadata.FeatureShare, 1); message != "" {
 			t.Errorf("a feature that broker 3 supports: %s", message)
 		}
 		f.old[3], f.hung[2] = false, true
-		if message := set(1, cluster.FeatureStreams, 1); message != "" || level() != 1 {
+		if message := set(1, metadata.FeatureStreams, 1); message != "" || level() != 1 {
 			t.Errorf("with a broker that hangs: %q, level %d", message, level())
 		}
 	})
@@ -79,7 +79,7 @@ func createACL(principal string) *kmsg.CreateACLsRequest {
 func TestSecurityComesByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 3)
-		image := func() *cluster.Image { return f.node(2).Machine.Image() }
+		image := func() *metadata.Image { return f.node(2).Machine.Image() }
 		create := func(through raft.NodeID, principal string) string {
 			t.Helper()
 			resp, err := f.node(through).Do(t.Context(), createACL(principal))
@@ -91,7 +91,7 @@ func TestSecurityComesByItself(t *testing.T) {
 		for _, n := range f.nodes { // as if the first release had made the cluster
 			img := *n.Machine.Image()
 			img.Features = maps.Clone(img.Features)
-			delete(img.Features, cluster.FeatureSecurity)
+			delete(img.Features, metadata.FeatureSecurity)
 			if err := n.Machine.Restore(img.Snapshot()); err != nil {
 				t.Fatal(err)
 			}
@@ -104,12 +104,19 @@ func TestSecurityComesByItself(t *testing.T) {
 				t.Errorf("through node %d: %q", through+1, message)
 			}
 		}
-		if f.proposals != before || image().Feature(cluster.FeatureSecurity) != 0 {
+		if f.proposals != before || image().Feature(metadata.FeatureSecurity) != 0 {
 			t.Fatal("something was written although broker 3 could not read it")
 		}
 		f.old[3] = false
-		if message := create(1, "User:a"); message != "" || image().ACLs.Len() != 1 || image().Feature(cluster.FeatureSecurity) != 1 {
-			t.Errorf("when all brokers support it: %q, %d ACLs, level %d", message, image().ACLs.Len(), image().Feature(cluster.FeatureSecurity))
+		if message := create(
+			1,
+			"User:a",
+		); message != "" || image().ACLs.Len() != 1 ||
+			image().Feature(metadata.FeatureSecurity) != 1 {
+			t.Errorf(
+				"when all brokers support it: %q, %d ACLs, level %d", message, image().ACLs.Len(),
+				image().Feature(metadata.FeatureSecurity),
+			)
 		}
 		f.hung[2] = true
 		if message := create(1, "User:b"); message != "" {
@@ -136,7 +143,7 @@ func TestOldBrokerRegistersMeanwhile(t *testing.T) {
 			}
 			if !joined {
 				joined = true
-				req, err := cluster.RegistrationRequest(cluster.Broker{ID: 3, Host: "h", Port: 1}, "")
+				req, err := metadata.RegistrationRequest(metadata.Broker{ID: 3, Host: "h", Port: 1}, "")
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -162,7 +169,10 @@ func TestOldBrokerRegistersMeanwhile(t *testing.T) {
 func TestListenersAfterAnUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(t, 2)
-		want := []cluster.Endpoint{{Name: "PLAINTEXT", Host: "host", Port: 9092}, {Name: "SSL", Host: "host", Port: 9093, Protocol: cluster.SSL}}
+		want := []metadata.Endpoint{
+			{Name: "PLAINTEXT", Host: "host", Port: 9092},
+			{Name: "SSL", Host: "host", Port: 9093, Protocol: metadata.SSL},
+		}
 		f.node(1).Broker.Endpoints = want
 		stop := f.run(t.Context())
 		defer stop()
@@ -172,7 +182,7 @@ func TestListenersAfterAnUpgrade(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		registered := func() []cluster.Endpoint {
+		registered := func() []metadata.Endpoint {
 			synctest.Wait()
 			return f.node(2).Machine.Image().Brokers[1].Endpoints
 		}
@@ -214,8 +224,8 @@ func TestStartingBrokerIsNotTakenForAnOldOne(t *testing.T) {
 		var network peertest.Network
 		network.Node(2)
 		leader.peers = network.Node(1)
-		for _, feature := range []string{cluster.FeatureShare, cluster.FeatureQueue} {
-			old := leader.askFeatures(t.Context(), 2, []cluster.FeatureSet{{Name: feature, Level: 1}})
+		for _, feature := range []string{metadata.FeatureShare, metadata.FeatureQueue} {
+			old := leader.askFeatures(t.Context(), 2, []metadata.FeatureSet{{Name: feature, Level: 1}})
 			if old != nil {
 				t.Errorf("%s: %+v", feature, old)
 			}
@@ -230,7 +240,7 @@ func TestLevelsRiseByThemselves(t *testing.T) {
 		f := serving(t, 3)
 		for _, n := range f.nodes {
 			img := *n.Machine.Image()
-			img.Features = map[string]int16{cluster.FeatureQueue: 2}
+			img.Features = map[string]int16{metadata.FeatureQueue: 2}
 			if err := n.Machine.Restore(img.Snapshot()); err != nil {
 				t.Fatal(err)
 			}
@@ -242,7 +252,7 @@ func TestLevelsRiseByThemselves(t *testing.T) {
 			stop()
 			img := f.node(1).Machine.Image()
 			if hasFloor := img.MissingFloor() == nil; hasFloor != floor ||
-				img.Feature(cluster.FeatureRelease) != level {
+				img.Feature(metadata.FeatureRelease) != level {
 				t.Errorf("%s: the features are %v", when, img.Features)
 			}
 		}
@@ -253,6 +263,6 @@ func TestLevelsRiseByThemselves(t *testing.T) {
 		f.hung[2], f.node(3).Decider.Config.HoldUpgrade = false, true
 		want("while a node holds the upgrade back", true, 0)
 		f.node(3).Decider.Config.HoldUpgrade = false
-		want("in the end", true, cluster.ReleaseLevel)
+		want("in the end", true, metadata.ReleaseLevel)
 	})
 }

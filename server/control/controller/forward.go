@@ -42,7 +42,7 @@ func (r *forwarded) Fields(f *peer.Fields) {
 	version := uint8(forwardVersion)
 	if !f.Reading() {
 		header.Key, header.Version, body = r.Key(), r.GetVersion(), r.AppendTo(nil)
-		if cluster.ServedWithSecurity(header.Key) {
+		if metadata.ServedWithSecurity(header.Key) {
 			version = principalVersion
 		}
 		if r.id != 0 {
@@ -71,8 +71,8 @@ func (r *forwarded) Fields(f *peer.Fields) {
 		f.Fail(fmt.Errorf("version %d of a forwarded request", version))
 	case version == identityVersion && r.id == 0:
 		f.Fail(errors.New("a forwarded request has the id 0"))
-	case !cluster.Served(header.Key):
-		f.Fail(fmt.Errorf("%w: key %d", cluster.ErrNotServed, header.Key))
+	case !metadata.Served(header.Key):
+		f.Fail(fmt.Errorf("%w: key %d", metadata.ErrNotServed, header.Key))
 	default:
 		// Unlike kmsg, DecodeRequest does not trust the counts in a request, which decide about
 		// memory and time.

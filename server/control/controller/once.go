@@ -45,8 +45,8 @@ func (i identity) nonce(random uint64) uint64 {
 var errRepeated = fmt.Errorf("%w: an earlier attempt may have taken effect", kerr.RequestTimedOut)
 
 // once removes the records from a decision if an earlier attempt of the request has taken effect.
-// An attempt that takes effect later makes the decision void, see cluster.Entry.Base.
-func (c *Controller) once(img *cluster.Image, req inquiry, d cluster.Decision) (cluster.Decision, error) {
+// An attempt that takes effect later makes the decision void, see metadata.Entry.Base.
+func (c *Controller) once(img *metadata.Image, req inquiry, d metadata.Decision) (metadata.Decision, error) {
 	if req.id == 0 || len(d.Records) == 0 {
 		return d, nil
 	}
@@ -61,5 +61,5 @@ func (c *Controller) once(img *cluster.Image, req inquiry, d cluster.Decision) (
 	case kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.DeleteACLs:
 		return d, &refused{errRepeated} // the response would name things that the request has not changed
 	}
-	return cluster.Decision{Response: d.Response}, nil
+	return metadata.Decision{Response: d.Response}, nil
 }

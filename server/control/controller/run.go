@@ -96,7 +96,7 @@ func (c *Controller) WaitRegistered(ctx context.Context) error {
 }
 
 // registeredIn reports whether this process is registered, not another one with the same node id.
-func (c *Controller) registeredIn(img *cluster.Image) bool {
+func (c *Controller) registeredIn(img *metadata.Image) bool {
 	b, ok := img.Brokers[c.Broker.ID]
 	return ok && b.Incarnation == c.Broker.Incarnation
 }
@@ -104,18 +104,18 @@ func (c *Controller) registeredIn(img *cluster.Image) bool {
 // bootstrap gives a new cluster its id and its coordinator shards.
 func (c *Controller) bootstrap(ctx context.Context) error {
 	img := c.Machine.Image()
-	if img.ClusterID != "" && img.Topics[cluster.CoordinatorTopic] != nil {
+	if img.ClusterID != "" && img.Topics[metadata.CoordinatorTopic] != nil {
 		return nil
 	}
 	return c.change(ctx, c.Decider.Bootstrap)
 }
 
 // change replicates records that no request asked for.
-func (c *Controller) change(ctx context.Context, records func(*cluster.Image) []cluster.Record) error {
+func (c *Controller) change(ctx context.Context, records func(*metadata.Image) []metadata.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	_, err := c.decide(ctx, identity{}, func(img *cluster.Image) (cluster.Decision, error) {
-		return cluster.Decision{Records: records(img)}, nil
+	_, err := c.decide(ctx, identity{}, func(img *metadata.Image) (metadata.Decision, error) {
+		return metadata.Decision{Records: records(img)}, nil
 	})
 	if u, ok := errors.AsType[*unknownOutcome](err); ok {
 		c.Machine.Forget(u.nonce)
@@ -124,11 +124,11 @@ func (c *Controller) change(ctx context.Context, records func(*cluster.Image) []
 }
 
 func (c *Controller) register(ctx context.Context) error {
-	req, err := cluster.RegistrationRequest(c.Broker, c.Cluster())
+	req, err := metadata.RegistrationRequest(c.Broker, c.Cluster())
 	if err != nil {
 		return fmt.Errorf("register broker: %w", err)
 	}
-	cluster.Declare(req, c.Decider.Declared)
+	metadata.Declare(req, c.Decider.Declared)
 	resp, err := c.Do(ctx, req)
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (c *Controller) register(ctx context.Context) error {
 // registerEndpoints registers the broker once more, because its listeners are missing in the
 // metadata: there was a broker that could not read them.
 func (c *Controller) registerEndpoints(ctx context.Context) {
-	req, err := cluster.RegistrationRequest(c.Broker, c.Cluster())
+	req, err := metadata.RegistrationRequest(c.Broker, c.Cluster())
 	if err == nil {
 		_, err = c.Do(ctx, req)
 	}

@@ -20,7 +20,7 @@ func (c *Controller) removeTokens(ctx context.Context) {
 			if l.Leader != c.Broker.ID || !l.Ready || !c.ClockAgreed.Holds(c.Decider.Now()) {
 				break
 			}
-			err := c.change(ctx, func(img *cluster.Image) []cluster.Record {
+			err := c.change(ctx, func(img *metadata.Image) []metadata.Record {
 				records := c.Decider.ExpiredTokens(img)
 				more = len(records) > 0
 				return records

@@ -26,7 +26,7 @@ func (c *Controller) Upgraded() <-chan struct{} { return c.upgraded }
 func (c *Controller) upgrade(ctx context.Context) {
 	tried := func() { c.upgrading.Do(func() { close(c.upgraded) }) }
 	defer tried()
-	var asked map[raft.NodeID]cluster.Broker
+	var asked map[raft.NodeID]metadata.Broker
 	var again <-chan time.Time
 	for c.WaitRegistered(ctx) == nil && ctx.Err() == nil {
 		img, imageChanged := c.Machine.Watch()
@@ -53,26 +53,26 @@ func (c *Controller) upgrade(ctx context.Context) {
 }
 
 // raiseLevels raises the cluster to the floor, and then to the level of this release if all nodes agree.
-func (c *Controller) raiseLevels(ctx context.Context, img *cluster.Image) error {
+func (c *Controller) raiseLevels(ctx context.Context, img *metadata.Image) error {
 	if missing := img.MissingFloor(); len(missing) > 0 {
 		if err := c.raiseFloor(ctx, missing); err != nil {
 			return err
 		}
 	}
 	processes, raised := c.askProcesses(ctx, img), false
-	err := c.change(ctx, func(img *cluster.Image) []cluster.Record {
+	err := c.change(ctx, func(img *metadata.Image) []metadata.Record {
 		records := c.Decider.Upgrade(img, processes)
 		raised = len(records) > 0
 		return records
 	})
 	if err == nil && raised {
 		c.Logger.Info("all nodes run this release, and the upgrade is final",
-			cluster.FeatureRelease, cluster.ReleaseLevel)
+			metadata.FeatureRelease, metadata.ReleaseLevel)
 	}
 	return err
 }
 
-func (c *Controller) raiseFloor(ctx context.Context, missing []cluster.FeatureSet) error {
+func (c *Controller) raiseFloor(ctx context.Context, missing []metadata.FeatureSet) error {
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.Version = req.MaxVersion()
 	for _, f := range missing {
@@ -92,9 +92,9 @@ func (c *Controller) raiseFloor(ctx context.Context, missing []cluster.FeatureSe
 }
 
 // askProcesses returns the answers of the brokers. One of an earlier release gives none.
-func (c *Controller) askProcesses(ctx context.Context, img *cluster.Image) map[raft.NodeID]cluster.Process {
+func (c *Controller) askProcesses(ctx context.Context, img *metadata.Image) map[raft.NodeID]metadata.Process {
 	var mu sync.Mutex // guards all
-	all := map[raft.NodeID]cluster.Process{c.Broker.ID: c.process()}
+	all := map[raft.NodeID]metadata.Process{c.Broker.ID: c.process()}
 	var asking sync.WaitGroup
 	for id := range img.Brokers {
 		if id == c.Broker.ID {
@@ -104,7 +104,7 @@ func (c *Controller) askProcesses(ctx context.Context, img *cluster.Image) map[r
 			if p, err := peer.Call(ctx, c.peers, id, ProcessService, peer.Empty{}); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				all[id] = cluster.Process(p)
+				all[id] = metadata.Process(p)
 			}
 		})
 	}
@@ -112,8 +112,8 @@ func (c *Controller) askProcesses(ctx context.Context, img *cluster.Image) map[r
 	return all
 }
 
-func (c *Controller) process() cluster.Process {
-	return cluster.Process{
+func (c *Controller) process() metadata.Process {
+	return metadata.Process{
 		Incarnation: c.Broker.Incarnation, HoldsUpgrade: c.Decider.Config.HoldUpgrade, Declared: c.Decider.Declared,
 	}
 }
@@ -126,8 +126,8 @@ func (c *Controller) ServeProcess(context.Context, raft.NodeID, peer.Empty) (Pro
 	return Process(c.process()), nil
 }
 
-// Process is a cluster.Process as a message.
-type Process cluster.Process
+// Process is a metadata.Process as a message.
+type Process metadata.Process
 
 // Fields implements peer.Message.
 func (p *Process) Fields(f *peer.Fields) {

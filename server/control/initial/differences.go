@@ -18,7 +18,7 @@ import (
 )
 
 // compareTopic warns of each setting in which an existing topic differs from the configuration.
-func (s *startup) compareTopic(wanted *Topic, t *cluster.Topic) {
+func (s *startup) compareTopic(wanted *Topic, t *metadata.Topic) {
 	count := func(setting string, have, want int) {
 		if want > 0 && have != want {
 			d := queue.Difference{Setting: setting, Have: strconv.Itoa(have), Want: strconv.Itoa(want)}
@@ -77,7 +77,7 @@ func (s *startup) compareQueue(ctx context.Context, spec *queue.Spec) error {
 // withDefaults returns a spec for one of its groups. It asks for the default of each option that the
 // cluster has and the configuration lacks, so that an option that was taken out is a difference, too.
 func (s *startup) withDefaults(spec queue.Spec, group string) queue.Spec {
-	image, empty := s.Image(), cluster.NewImage()
+	image, empty := s.Image(), metadata.NewImage()
 	set := image.GroupConfigs[group]
 	ofTopic, ofGroup := map[string]string{}, map[string]string{}
 	if spec.TTL == 0 && !strings.Contains(spec.Configs[queue.ConfigCleanupPolicy], "delete") {

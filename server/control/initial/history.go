@@ -67,7 +67,7 @@ func (i *Wanted) names() (all []configured) {
 
 // lookUp returns the entry for a thing, and whether the thing exists. The metadata does not say which
 // groups read a queue, so a group counts as long as its queue exists.
-func lookUp(image *cluster.Image, c configured) (historyEntry, bool) {
+func lookUp(image *metadata.Image, c configured) (historyEntry, bool) {
 	switch c.Kind {
 	case scheduleKind:
 		stored, err := schedule.Read(image.GroupConfigs[c.Queue][schedule.ConfigPrefix+c.Name])

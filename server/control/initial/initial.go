@@ -77,8 +77,8 @@ func (t *Topic) Create(ctx context.Context, client kmsg.Requestor, validateOnly 
 
 // Config connects Create to a node. All fields are required.
 type Config struct {
-	Image    func() *cluster.Image
-	Resolver *cluster.Resolver
+	Image    func() *metadata.Image
+	Resolver *metadata.Resolver
 	Client   kmsg.Requestor // with the node's own rights
 	Queues   *queue.Queues  // of Client
 	FS       vfs.FS

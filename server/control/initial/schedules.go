@@ -43,7 +43,7 @@ func (s *startup) checkSchedules() error {
 		default:
 			err = &queue.NotFoundError{Queue: wanted.Queue}
 		}
-		if err != nil && image.Feature(cluster.FeatureQueue) < cluster.PauseLevel {
+		if err != nil && image.Feature(metadata.FeatureQueue) < metadata.PauseLevel {
 			s.history = append(s.history, historyEntry{configured: configured{scheduleKind, wanted.Name, wanted.Queue}})
 		} else if err != nil {
 			return fmt.Errorf("schedule %s of the configuration: %w", wanted.Name, err)

@@ -35,7 +35,7 @@ type balancer struct {
 	node   raft.NodeID
 	nodes  *nodes.Table
 	groups func() []*raft.Group
-	image  func() *cluster.Image
+	image  func() *metadata.Image
 	logger *slog.Logger
 
 	mu     sync.Mutex                 // guards failed; elections that administrators request run beside the balancer

@@ -34,7 +34,7 @@ type metadataGroup interface {
 type Contact struct {
 	peers   *peer.Peers
 	group   metadataGroup
-	machine *cluster.Machine
+	machine *metadata.Machine
 	nodes   *nodes.Table
 	logger  *slog.Logger
 
@@ -50,7 +50,7 @@ var _ kafkaerr.Isolation = (*Contact)(nil)
 
 // NewContact returns a Contact that answers the other brokers. Start Run as well.
 func NewContact(
-	peers *peer.Peers, group metadataGroup, machine *cluster.Machine, table *nodes.Table, logger *slog.Logger,
+	peers *peer.Peers, group metadataGroup, machine *metadata.Machine, table *nodes.Table, logger *slog.Logger,
 ) *Contact {
 	c := &Contact{
 		peers: peers, group: group, machine: machine, nodes: table, logger: logger, inRound: make(chan struct{}, 1),

@@ -45,7 +45,7 @@ func newContactNode(t *testing.T, c *nodestest.Cluster, id raft.NodeID) *contact
 	t.Helper()
 	table, links := startTable(t, c, id)
 	n := &contactNode{links: links}
-	n.Contact = NewContact(links.Peers, n, cluster.NewMachine(), table, slog.New(slog.DiscardHandler))
+	n.Contact = NewContact(links.Peers, n, metadata.NewMachine(), table, slog.New(slog.DiscardHandler))
 	return n
 }
 
@@ -74,7 +74,7 @@ func (n *contactNode) FollowedEpoch() (epoch log.Epoch, ok bool) {
 func (*contactNode) ConfirmLeadershipFor(context.Context, log.Epoch, raft.NodeID) error { return nil }
 
 func (n *contactNode) apply(index log.Index) {
-	entry := cluster.Entry{Base: n.machine.Image().Version}
+	entry := metadata.Entry{Base: n.machine.Image().Version}
 	n.machine.Apply([]raft.Entry{{Index: index, Payload: entry.Encode()}})
 }
 

@@ -24,13 +24,13 @@ const electionTimeout = time.Minute
 // current leaders to hand over.
 type Elections struct {
 	peers    *peer.Peers
-	image    func() *cluster.Image
+	image    func() *metadata.Image
 	leader   func(raft.GroupID) raft.Leadership
 	balancer *balancer
 }
 
 // ElectPreferred implements handler.Elections.
-func (e *Elections) ElectPreferred(ctx context.Context, partitions []cluster.TopicPartition) []error {
+func (e *Elections) ElectPreferred(ctx context.Context, partitions []metadata.TopicPartition) []error {
 	ctx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	byLeader := map[raft.NodeID][]raft.GroupID{}

@@ -16,10 +16,10 @@ import (
 // TestElectionsAskTheLeaders: each leader is asked to hand over its groups. Groups that stay, and
 // those whose leader does not answer, get an error.
 func TestElectionsAskTheLeaders(t *testing.T) {
-	topic := cluster.TopicID{1}
-	groups := func(from, to int32) (ps []cluster.TopicPartition) {
+	topic := metadata.TopicID{1}
+	groups := func(from, to int32) (ps []metadata.TopicPartition) {
 		for p := from; p < to; p++ {
-			ps = append(ps, cluster.TopicPartition{Topic: topic, Partition: p})
+			ps = append(ps, metadata.TopicPartition{Topic: topic, Partition: p})
 		}
 		return ps
 	}
@@ -31,7 +31,7 @@ func TestElectionsAskTheLeaders(t *testing.T) {
 		return leaderships{{Topic: topic, Partition: 1}: 0}, nil
 	})
 	e := &Elections{
-		peers: network.Node(1), image: cluster.NewImage,
+		peers: network.Node(1), image: metadata.NewImage,
 		leader: func(id raft.GroupID) raft.Leadership { return raft.Leadership{Leader: leaders[id.Partition]} },
 	}
 	got := e.ElectPreferred(t.Context(), groups(0, 4))

@@ -28,7 +28,7 @@ const (
 // has caught up (confirm.go). The first replicas of a new partition are in sync from the start.
 type laggards struct {
 	incarnation func(raft.NodeID) uint64 // of a node's process, see raft.Host
-	image       func() *cluster.Image
+	image       func() *metadata.Image
 	leader      func(raft.GroupID) raft.Leadership
 	alive       func(raft.NodeID) bool
 	own         func() replicas                // those behind in the partitions that this broker leads
@@ -36,7 +36,7 @@ type laggards struct {
 
 	mu        sync.RWMutex            // guards the fields below
 	seen      map[raft.NodeID]process // the process of each node for which behind holds
-	seenImage *cluster.Image          // the assignments for which behind holds
+	seenImage *metadata.Image          // the assignments for which behind holds
 	behind    replicas
 }
 
@@ -48,7 +48,7 @@ type process struct {
 	registration [16]byte
 }
 
-func (l *laggards) process(node raft.NodeID, image *cluster.Image) process {
+func (l *laggards) process(node raft.NodeID, image *metadata.Image) process {
 	return process{l.incarnation(node), image.Brokers[node].Incarnation}
 }
 
@@ -70,7 +70,7 @@ func (l *laggards) has(node raft.NodeID, id raft.GroupID) bool {
 }
 
 // added reports whether a reassignment between two images may have added a replica.
-func added(r replica, before, after *cluster.Image) bool {
+func added(r replica, before, after *metadata.Image) bool {
 	if before == after {
 		return false
 	}
@@ -120,7 +120,7 @@ func (l *laggards) suspect() {
 	if image == l.seenImage {
 		return
 	}
-	for _, c := range cluster.ChangedTopics(l.seenImage, image) {
+	for _, c := range metadata.ChangedTopics(l.seenImage, image) {
 		for n := 0; c.After != nil && n < len(c.After.Partitions); n++ {
 			for _, node := range c.After.Partitions[n].Replicas {
 				if r := (replica{groupOf(c.After.ID, int32(n)), node}); added(r, l.seenImage, image) {
@@ -165,7 +165,7 @@ func (v *View) Suspect(node raft.NodeID) {
 }
 
 // addAll adds all replicas on a node. The caller holds l.mu.
-func (l *laggards) addAll(node raft.NodeID, image *cluster.Image) {
+func (l *laggards) addAll(node raft.NodeID, image *metadata.Image) {
 	for _, t := range image.Topics {
 		for n := range t.Partitions {
 			if slices.Contains(t.Partitions[n].Replicas, node) {

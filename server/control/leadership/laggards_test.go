@@ -25,26 +25,28 @@ type lagWorld struct {
 	// caughtUp has the process of each node that the leader confirms; nil: the present ones.
 	caughtUp map[raft.NodeID]uint64
 	epoch    log.Epoch // of the leader's confirmations
-	metadata *cluster.Image
+	metadata *metadata.Image
 }
 
 var laggingGroup = raft.GroupID{Topic: [16]byte{1}, Partition: 0}
 
 func newLagWorld(t *testing.T, network *peertest.Network) *lagWorld {
 	w := &lagWorld{leads: 2, epoch: 5, processes: map[raft.NodeID]uint64{1: 10, 2: 20, 3: 30}, answers: map[raft.NodeID]replicas{}}
-	image := cluster.NewImage()
-	image.Topics[laggingGroup.Topic] = &cluster.Topic{ID: laggingGroup.Topic, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 2, 3}}}}
+	image := metadata.NewImage()
+	image.Topics[laggingGroup.Topic] = &metadata.Topic{
+		ID: laggingGroup.Topic, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 2, 3}}},
+	}
 	for n := range w.processes {
-		image.Brokers[n] = cluster.Broker{ID: n}
+		image.Brokers[n] = metadata.Broker{ID: n}
 	}
 	w.metadata = image
 	w.laggards = &laggards{
-		incarnation: func(n raft.NodeID) uint64 { return w.processes[n] }, image: func() *cluster.Image { return w.metadata },
-		leader:  func(raft.GroupID) raft.Leadership { return raft.Leadership{Leader: w.leads, Epoch: 5} },
-		alive:   func(raft.NodeID) bool { return true },
-		own:     func() replicas { return w.answers[1] },
-		confirm: func(isrRequest) confirmations { return nil },
-		seen:    map[raft.NodeID]process{}, seenImage: cluster.NewImage(), behind: replicas{},
+		incarnation: func(n raft.NodeID) uint64 { return w.processes[n] },
+		image:       func() *metadata.Image { return w.metadata },
+		leader:      func(raft.GroupID) raft.Leadership { return raft.Leadership{Leader: w.leads, Epoch: 5} },
+		alive:       func(raft.NodeID) bool { return true }, own: func() replicas { return w.answers[1] },
+		confirm: func(isrRequest) confirmations { return nil }, seen: map[raft.NodeID]process{},
+		seenImage: metadata.NewImage(), behind: replicas{},
 	}
 	w.peers = network.Node(1)
 	for _, n := range []raft.NodeID{2, 3} {
@@ -119,7 +121,7 @@ func TestEndedProcessIsNotConfirmed(t *testing.T) {
 		if w.leads = leader; leader == 1 {
 			w.confirm = func(isrRequest) confirmations { return confirmations{{laggingGroup, 3}: w.epoch} }
 		}
-		w.metadata.Brokers[3] = cluster.Broker{ID: 3, Incarnation: [16]byte{1}}
+		w.metadata.Brokers[3] = metadata.Broker{ID: 3, Incarnation: [16]byte{1}}
 		for _, c := range []struct {
 			name   string
 			call   func() error // to node 3
@@ -143,10 +145,10 @@ func TestEndedProcessIsNotConfirmed(t *testing.T) {
 }
 
 // assign makes the next image, in which the topic has these partitions.
-func (w *lagWorld) assign(partitions ...cluster.Partition) {
-	next := cluster.NewImage()
+func (w *lagWorld) assign(partitions ...metadata.Partition) {
+	next := metadata.NewImage()
 	next.Version, next.Brokers = w.metadata.Version+1, maps.Clone(w.metadata.Brokers)
-	next.Topics[laggingGroup.Topic] = &cluster.Topic{ID: laggingGroup.Topic, Partitions: partitions}
+	next.Topics[laggingGroup.Topic] = &metadata.Topic{ID: laggingGroup.Topic, Partitions: partitions}
 	w.metadata = next
 }
 
@@ -155,7 +157,7 @@ func TestAddedReplicaIsBehind(t *testing.T) {
 	w := newLagWorld(t, &peertest.Network{})
 	w.caughtUp = map[raft.NodeID]uint64{}
 	all, fresh := []raft.NodeID{1, 2, 3}, raft.GroupID{Topic: laggingGroup.Topic, Partition: 1}
-	w.assign(cluster.Partition{Replicas: all, Adding: all[2:], Epoch: 2}, cluster.Partition{Replicas: all})
+	w.assign(metadata.Partition{Replicas: all, Adding: all[2:], Epoch: 2}, metadata.Partition{Replicas: all})
 	for range 2 {
 		if added, kept, first := w.has(3, laggingGroup), w.has(1, laggingGroup), w.has(3, fresh); !added || kept || first {
 			t.Errorf("behind: the added replica %v, a kept one %v, that of a new partition %v", added, kept, first)
@@ -170,9 +172,9 @@ func TestRestartBeforeThePartitionIsKnown(t *testing.T) {
 	w.processes[3]++
 	w.ask(t)
 	w.caughtUp = map[raft.NodeID]uint64{}
-	p := cluster.Partition{Replicas: []raft.NodeID{1, 2, 3}}
+	p := metadata.Partition{Replicas: []raft.NodeID{1, 2, 3}}
 	w.assign(p, p)
-	w.metadata.Brokers[3] = cluster.Broker{ID: 3, Incarnation: [16]byte{1}}
+	w.metadata.Brokers[3] = metadata.Broker{ID: 3, Incarnation: [16]byte{1}}
 	if w.ask(t); !w.has(3, raft.GroupID{Topic: laggingGroup.Topic, Partition: 1}) {
 		t.Error("in sync without a word of the leader")
 	}

@@ -40,7 +40,7 @@ type Table struct {
 }
 
 // NewTable returns the empty Table of a broker.
-func NewTable(node raft.NodeID, image func() *cluster.Image) *Table {
+func NewTable(node raft.NodeID, image func() *metadata.Image) *Table {
 	return &Table{
 		node: node, leaders: map[raft.GroupID]raft.Leadership{}, news: map[raft.GroupID]log.Epoch{},
 		unled: map[raft.GroupID]unled{},
@@ -116,7 +116,7 @@ func (t *Table) serves(l raft.Leadership) bool {
 }
 
 // Leader returns the leader of a partition, or NoNode if it is unknown.
-func (t *Table) Leader(topic cluster.TopicID, p int32) raft.Leadership {
+func (t *Table) Leader(topic metadata.TopicID, p int32) raft.Leadership {
 	return t.get(groupOf(topic, p))
 }
 
@@ -131,7 +131,7 @@ func (t *Table) get(id raft.GroupID) raft.Leadership {
 }
 
 // Forget removes the groups of deleted topics.
-func (t *Table) Forget(changes []cluster.TopicChange) {
+func (t *Table) Forget(changes []metadata.TopicChange) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range changes {
@@ -242,6 +242,6 @@ func groupFields(f *peer.Fields, groups *map[raft.GroupID]log.Epoch) {
 }
 
 // groupOf returns the Raft group of a partition.
-func groupOf(topic cluster.TopicID, partition int32) raft.GroupID {
+func groupOf(topic metadata.TopicID, partition int32) raft.GroupID {
 	return raft.GroupID{Topic: topic, Partition: partition}
 }

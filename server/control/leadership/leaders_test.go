@@ -35,13 +35,13 @@ func TestLeaderTableKeepsTheNewest(t *testing.T) {
 			t.Errorf("step %d: %+v, want %+v", i, got, tt.want)
 		}
 	}
-	with, without := cluster.NewImage(), cluster.NewImage()
-	with.Topics[id.Topic] = &cluster.Topic{ID: id.Topic, Partitions: make([]cluster.Partition, 1)}
-	table.Forget(cluster.ChangedTopics(without, without))
+	with, without := metadata.NewImage(), metadata.NewImage()
+	with.Topics[id.Topic] = &metadata.Topic{ID: id.Topic, Partitions: make([]metadata.Partition, 1)}
+	table.Forget(metadata.ChangedTopics(without, without))
 	if got := table.get(id); got.Leader != 3 {
 		t.Errorf("news of a topic that is yet to come were dropped: %+v", got)
 	}
-	table.Forget(cluster.ChangedTopics(with, without))
+	table.Forget(metadata.ChangedTopics(with, without))
 	if got := table.get(id); got.Leader != raft.NoNode {
 		t.Errorf("a deleted topic's leader is still known: %+v", got)
 	}

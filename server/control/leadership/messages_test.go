@@ -12,7 +12,7 @@ import (
 )
 
 func messages() []messagetest.Example {
-	topic := cluster.TopicID{1, 2, 3, 15: 0xff}
+	topic := metadata.TopicID{1, 2, 3, 15: 0xff}
 	led := map[raft.GroupID]log.Epoch{{Topic: topic, Partition: 7}: 9}
 	follower := replica{raft.GroupID{Topic: topic, Partition: 7}, 3}
 	version := metadataVersion(300)

@@ -22,7 +22,7 @@ type Config struct {
 	Nodes    *nodes.Table
 	Host     *raft.Host
 	Peers    *peer.Peers
-	Machine  *cluster.Machine
+	Machine  *metadata.Machine
 	Metadata *raft.Metadata
 	Replicas *partition.Manager
 	Logger   *slog.Logger
@@ -36,7 +36,7 @@ type View struct {
 
 	nodes    *nodes.Table
 	peers    *peer.Peers
-	machine  *cluster.Machine
+	machine  *metadata.Machine
 	metadata *raft.Metadata
 	replicas *partition.Manager
 	laggards *laggards
@@ -64,7 +64,7 @@ func New(c Config) *View {
 		own:         v.ownLaggards,
 		confirm:     v.confirm,
 		seen:        map[raft.NodeID]process{},
-		seenImage:   cluster.NewImage(),
+		seenImage:   metadata.NewImage(),
 		behind:      replicas{},
 	}
 	v.balancer = &balancer{
@@ -138,7 +138,7 @@ func poll(ctx context.Context, timeout time.Duration, done func() bool) {
 
 // allLed reports whether this broker knows a leader for each of its partitions.
 func (v *View) allLed() bool {
-	if v.Image().Topics[cluster.CoordinatorTopic] == nil {
+	if v.Image().Topics[metadata.CoordinatorTopic] == nil {
 		return false // the cluster is still being created
 	}
 	if v.metadata.Joining() {
@@ -162,7 +162,7 @@ func (v *View) State(node raft.NodeID) nodestate.State {
 }
 
 // Image returns the cluster's metadata.
-func (v *View) Image() *cluster.Image { return v.machine.Image() }
+func (v *View) Image() *metadata.Image { return v.machine.Image() }
 
 // Controller returns the leader of the metadata group.
 func (v *View) Controller() raft.NodeID { return v.metadata.Leadership().Leader }
@@ -171,18 +171,18 @@ func (v *View) Controller() raft.NodeID { return v.metadata.Leadership().Leader 
 func (v *View) Alive(node raft.NodeID) bool { return v.nodes.Alive(node) }
 
 // InService implements handler.Metadata.
-func (v *View) InService(node raft.NodeID, topic cluster.TopicID, p int32) bool {
+func (v *View) InService(node raft.NodeID, topic metadata.TopicID, p int32) bool {
 	return v.nodes.InService(node, groupOf(topic, p))
 }
 
 // InSync reports whether a replica is in service and has recently had all records of its leader.
-func (v *View) InSync(node raft.NodeID, topic cluster.TopicID, p int32) bool {
+func (v *View) InSync(node raft.NodeID, topic metadata.TopicID, p int32) bool {
 	return v.InService(node, topic, p) && !v.laggards.has(node, groupOf(topic, p))
 }
 
 // Leader returns the leader of a partition, or NoNode if it is unknown. The Table keeps the last
 // leader until there is another, but that node may have stepped down, or its replica may be out of service.
-func (v *View) Leader(topic cluster.TopicID, p int32) raft.Leadership {
+func (v *View) Leader(topic metadata.TopicID, p int32) raft.Leadership {
 	id := groupOf(topic, p)
 	l := v.get(id)
 	if l.Leader == v.node && !v.leads(id) || v.nodes.Disowns(id, l) {

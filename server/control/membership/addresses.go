@@ -57,7 +57,7 @@ func (n *Node) loadAddresses() {
 }
 
 // keepAddresses makes addressesFile follow the metadata until ctx ends.
-func (n *Node) keepAddresses(ctx context.Context, watch func() (*cluster.Image, <-chan struct{})) {
+func (n *Node) keepAddresses(ctx context.Context, watch func() (*metadata.Image, <-chan struct{})) {
 	for failed := false; ; {
 		image, changed := watch()
 		err := n.saveAddresses(image)
@@ -79,7 +79,7 @@ func (n *Node) keepAddresses(ctx context.Context, watch func() (*cluster.Image, 
 
 // saveAddresses writes addressesFile if the image has other addresses. It skips an image that is
 // older than the file: a starting node goes through those while it applies its log.
-func (n *Node) saveAddresses(image *cluster.Image) error {
+func (n *Node) saveAddresses(image *metadata.Image) error {
 	before := n.book.lastSaved()
 	if image.ClusterID == "" || image.ClusterID == before.ClusterID && image.Version < before.MetadataVersion {
 		return nil

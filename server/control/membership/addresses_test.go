@@ -23,7 +23,10 @@ func restarted(t *testing.T, fs vfs.FS) *Node {
 		t.Fatal(err)
 	}
 	n, err := OpenNode(NodeConfig{
-		Settings: &config.Config{NodeID: 1, DataDir: "/data"}, FS: fs, Image: cluster.NewImage, Logger: slog.New(slog.DiscardHandler),
+		Settings: &config.Config{
+			NodeID: 1, DataDir: "/data",
+		},
+		FS: fs, Image: metadata.NewImage, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -32,12 +35,12 @@ func restarted(t *testing.T, fs vfs.FS) *Node {
 }
 
 // imageOf returns an image whose brokers 1, 2 and so on have the given addresses.
-func imageOf(version uint64, addresses ...string) *cluster.Image {
-	image := cluster.NewImage()
+func imageOf(version uint64, addresses ...string) *metadata.Image {
+	image := metadata.NewImage()
 	image.ClusterID, image.Version = "c", version
 	for i, a := range addresses {
 		id := raft.NodeID(i + 1)
-		image.Brokers[id] = cluster.Broker{ID: id, PeerAddress: a}
+		image.Brokers[id] = metadata.Broker{ID: id, PeerAddress: a}
 	}
 	return image
 }
@@ -46,12 +49,12 @@ func TestAddressesSurviveARestart(t *testing.T) {
 	fs := vfs.NewMem()
 	for _, step := range []struct {
 		name  string
-		image *cluster.Image
+		image *metadata.Image
 		want  []string // of nodes 2 and 3
 	}{
 		{"alone", imageOf(1, "a:1"), nil},
 		{"grown", imageOf(5, "a:1", "b:1", "c:1"), []string{"b:1", "c:1"}},
-		{"no metadata yet", cluster.NewImage(), []string{"b:1", "c:1"}},
+		{"no metadata yet", metadata.NewImage(), []string{"b:1", "c:1"}},
 		{"the log is applied again", imageOf(3, "a:1", "old:1"), []string{"b:1", "c:1"}},
 		{"one moved, one removed", imageOf(7, "a:1", "b:2"), []string{"b:2"}},
 	} {
@@ -75,16 +78,16 @@ func TestSavedAddressWinsOverOlderOnes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
-		image *cluster.Image
+		image *metadata.Image
 		want  []string
 	}{
-		"no metadata yet": {cluster.NewImage(), []string{"saved:1", "flag:1"}},
+		"no metadata yet": {metadata.NewImage(), []string{"saved:1", "flag:1"}},
 		"older metadata":  {imageOf(3, "a:1", "older:1"), []string{"saved:1", "flag:1"}},
 		"newer metadata":  {imageOf(7, "a:1", "newer:1"), []string{"newer:1", "saved:1", "flag:1"}},
 	} {
 		n := restarted(t, fs)
 		n.settings.Peers = []config.Peer{{ID: 2, Address: "flag:1"}}
-		n.image = func() *cluster.Image { return c.image }
+		n.image = func() *metadata.Image { return c.image }
 		if got := n.addressesOf(2); !slices.Equal(got, c.want) {
 			t.Errorf("%s: it dials %v, want %v", name, got, c.want)
 		}
@@ -119,7 +122,9 @@ func TestAddressesAreSavedAfterAFailure(t *testing.T) {
 		fs := vfs.NewFault(vfs.NewMem(), nil)
 		n := restarted(t, fs)
 		fs.Inject(vfs.Fail(vfs.OpWrite).With(vfs.ErrNoSpace))
-		go n.keepAddresses(t.Context(), func() (*cluster.Image, <-chan struct{}) { return imageOf(5, "a:1", "b:1"), nil })
+		go n.keepAddresses(
+			t.Context(), func() (*metadata.Image, <-chan struct{}) { return imageOf(5, "a:1", "b:1"), nil },
+		)
 		synctest.Wait()
 		fs.SetRule(nil)
 		if got := restarted(t, fs).addressesOf(2); len(got) > 0 {

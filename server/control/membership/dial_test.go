@@ -26,9 +26,9 @@ func TestDialMovedBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = closed.Close()
-	node := func(image *cluster.Image) *Node {
+	node := func(image *metadata.Image) *Node {
 		return &Node{
-			settings: &config.Config{}, image: func() *cluster.Image { return image },
+			settings: &config.Config{}, image: func() *metadata.Image { return image },
 			names: newNames(slog.New(slog.DiscardHandler)), book: newAddressBook(),
 		}
 	}
@@ -43,9 +43,9 @@ func TestDialMovedBroker(t *testing.T) {
 		"joined later":             {registered: here, finds: []bool{true, true}},
 		"where it has always been": {registered: here, configured: here, finds: []bool{true, true}},
 	} {
-		image := cluster.NewImage()
+		image := metadata.NewImage()
 		if c.registered != "" {
-			image.Brokers[3] = cluster.Broker{ID: 3, PeerAddress: c.registered}
+			image.Brokers[3] = metadata.Broker{ID: 3, PeerAddress: c.registered}
 		}
 		n := node(image)
 		n.book.asked[3] = joining{gone, time.Now().Add(-2 * joinFresh)} // this request to join has expired
@@ -65,7 +65,7 @@ func TestDialMovedBroker(t *testing.T) {
 			}
 		}
 	}
-	if _, err := node(cluster.NewImage()).Dial(t.Context(), 3, 0); !errors.Is(err, raft.ErrUnreachable) {
+	if _, err := node(metadata.NewImage()).Dial(t.Context(), 3, 0); !errors.Is(err, raft.ErrUnreachable) {
 		t.Errorf("without an address: %v", err)
 	}
 }

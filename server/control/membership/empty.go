@@ -64,7 +64,7 @@ func (n *Node) emptyRemedies() string {
 // awaitsRestore reports whether a node of a restored cluster has replicas of a topic, although it has never
 // registered. Such a node must not begin their groups empty. needed says that the other nodes cannot rebuild
 // all of them.
-func (j *joins) awaitsRestore(image *cluster.Image, node raft.NodeID) (awaits, needed bool) {
+func (j *joins) awaitsRestore(image *metadata.Image, node raft.NodeID) (awaits, needed bool) {
 	if _, registered := image.Brokers[node]; !j.fromBackup || registered || image.Unregistered[node] {
 		return false, false
 	}

@@ -69,7 +69,7 @@ type joinAnswer struct {
 	// Unheard says that the broker hears no process of the caller's node. It is only sent in answer to Ask.
 	Unheard bool `json:"unheard,omitempty"`
 	// Settings are those of the cluster. They are only sent in answer to Ask.
-	Settings cluster.Settings `json:"settings,omitempty"`
+	Settings metadata.Settings `json:"settings,omitempty"`
 	answer05
 }
 
@@ -104,13 +104,13 @@ type joins struct {
 	host     *raft.Host
 	peers    *peer.Peers
 	dialer   peer.Dialer
-	image    func() *cluster.Image
+	image    func() *metadata.Image
 	cluster  func() string      // id of this broker's cluster; empty if unknown
 	leader   func() raft.NodeID // of the metadata group
 	members  func() []raft.Member
 	founding *founding
 	// joinsWith is Config.JoinsWith. It is nil in a member, and after it has returned true.
-	joinsWith func(cluster.Settings) bool
+	joinsWith func(metadata.Settings) bool
 	// fromBackup says that a restore has made this node, and so its cluster.
 	fromBackup bool
 	advice     string // for the log, while no broker accepts; may be empty
@@ -190,7 +190,7 @@ func (j *joins) connect(r joinRequest) {
 }
 
 // addresses returns the addresses of the brokers' peer listeners.
-func (j *joins) addresses(image *cluster.Image) map[raft.NodeID]string {
+func (j *joins) addresses(image *metadata.Image) map[raft.NodeID]string {
 	peers := map[raft.NodeID]string{j.node: j.address}
 	for id, b := range image.Brokers {
 		peers[id] = b.PeerAddress

@@ -30,13 +30,14 @@ func TestJoinIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer host.Close()
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	image.ClusterID = "here"
-	image.Brokers[1] = cluster.Broker{ID: 1, PeerAddress: "one:1"}
-	image.Brokers[3] = cluster.Broker{ID: 3, PeerAddress: "three:1"}
+	image.Brokers[1] = metadata.Broker{ID: 1, PeerAddress: "one:1"}
+	image.Brokers[3] = metadata.Broker{ID: 3, PeerAddress: "three:1"}
 	j := &joins{
-		node: 1, address: "one:1", host: host, image: func() *cluster.Image { return image }, leader: func() raft.NodeID { return 1 },
-		cluster: func() string { return image.ClusterID }, logger: slog.New(slog.DiscardHandler), addressBook: newAddressBook(),
+		node: 1, address: "one:1", host: host, image: func() *metadata.Image { return image },
+		leader: func() raft.NodeID { return 1 }, cluster: func() string { return image.ClusterID },
+		logger: slog.New(slog.DiscardHandler), addressBook: newAddressBook(),
 		members:  func() []raft.Member { return []raft.Member{{Node: 1}, {Node: 3}, {Node: 5}} },
 		founding: &founding{},
 	}
@@ -81,7 +82,9 @@ func TestJoinIsRefused(t *testing.T) {
 		t.Errorf("a node of 0.5 joins unasked: %+v, %v", answer, err)
 	}
 	image.Unregistered[6], j.fromBackup = true, true
-	image.Topics[cluster.TopicID{1}] = &cluster.Topic{Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 8}}}}
+	image.Topics[metadata.TopicID{1}] = &metadata.Topic{
+		Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 8}}},
+	}
 	checkEmptyDirectories(t, listener.Addr().String())
 	image.ClusterID = ""
 	_, err = peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 4, joinService,
@@ -139,7 +142,7 @@ func TestJoinerMayAskAgain(t *testing.T) {
 	j := &joins{
 		node: 1, addressBook: newAddressBook(), founding: &founding{},
 		host:   host, // says that node 3 is alive
-		image:  func() *cluster.Image { return imageOf(5, "one:1", "two:1", "old:1") },
+		image:  func() *metadata.Image { return imageOf(5, "one:1", "two:1", "old:1") },
 		leader: func() raft.NodeID { return 1 },
 	}
 	j.asked[3] = joining{address: "new:1"} // long ago

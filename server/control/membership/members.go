@@ -24,13 +24,13 @@ type Config struct {
 	Replicas *partition.Manager
 	Nodes    *nodes.Table
 	// Watch returns the metadata, and a channel that is closed when it changes.
-	Watch func() (*cluster.Image, <-chan struct{})
+	Watch func() (*metadata.Image, <-chan struct{})
 	// Control sends a request to the controller.
 	Control func(context.Context, kmsg.Request) (kmsg.Response, error)
 	// Serving reports whether the broker serves clients.
 	Serving func() bool
 	// JoinsWith reports whether the broker may join a cluster with these settings.
-	JoinsWith func(cluster.Settings) bool
+	JoinsWith func(metadata.Settings) bool
 }
 
 // Members keeps the members of the cluster and of its Raft groups up to date.
@@ -40,7 +40,7 @@ type Members struct {
 	metadata   *raft.Metadata
 	replicas   *partition.Manager
 	serving    func() bool
-	watch      func() (*cluster.Image, <-chan struct{})
+	watch      func() (*metadata.Image, <-chan struct{})
 	joins      *joins
 	voters     *metadataMembers
 	reassigner *reassigner

@@ -21,7 +21,7 @@ const metadataInterval = time.Second
 type metadataMembers struct {
 	node   raft.NodeID
 	group  *raft.Group
-	image  func() *cluster.Image
+	image  func() *metadata.Image
 	recent func() []raft.NodeID // brokers that ask to join
 	first  []raft.NodeID        // the initial brokers
 	alive  func(raft.NodeID) bool
@@ -74,7 +74,9 @@ func fits(members []raft.Member, t raft.Target) bool {
 // metadataTarget returns the desired members of the metadata group. All brokers are members, and
 // voters remain voters. The number of voters should be odd, at most MetadataVoters, and at most the
 // number of brokers. If there are too few voters, live learners become voters, lowest ids first.
-func metadataTarget(members []raft.Member, image *cluster.Image, recent, initial []raft.NodeID, alive func(raft.NodeID) bool) raft.Target {
+func metadataTarget(
+	members []raft.Member, image *metadata.Image, recent, initial []raft.NodeID, alive func(raft.NodeID) bool,
+) raft.Target {
 	all := slices.Clone(recent)
 	for id := range image.Brokers {
 		all = append(all, id)

@@ -32,9 +32,9 @@ func TestMetadataTarget(t *testing.T) {
 		"one that is still joining":     {voters: ids(1), learners: ids(6), registered: ids(1), recent: ids(6), wantVoters: ids(1), wantLearners: ids(6)},
 		"seven nodes":                   {voters: ids(1, 2, 3, 4, 5), learners: ids(6, 7), registered: ids(1, 2, 3, 4, 5, 6, 7), wantVoters: ids(1, 2, 3, 4, 5), wantLearners: ids(6, 7)},
 	} {
-		image := cluster.NewImage()
+		image := metadata.NewImage()
 		for _, n := range c.registered {
-			image.Brokers[n] = cluster.Broker{ID: n}
+			image.Brokers[n] = metadata.Broker{ID: n}
 		}
 		for _, n := range c.unregistered {
 			image.Unregistered[n] = true

@@ -18,7 +18,7 @@ type NodeConfig struct {
 	Settings *config.Config
 	FS       vfs.FS
 	Dialer   peer.Dialer
-	Image    func() *cluster.Image
+	Image    func() *metadata.Image
 	Logger   *slog.Logger
 	// Joins says that a new data directory joins an existing cluster. It is the result of CheckEmpty.
 	Joins bool
@@ -31,7 +31,7 @@ type Node struct {
 	id       raft.NodeID
 	settings *config.Config
 	fs       vfs.FS
-	image    func() *cluster.Image
+	image    func() *metadata.Image
 	logger   *slog.Logger
 	identity identity // as the data directory had it at the start
 	book     *addressBook

@@ -44,7 +44,7 @@ const (
 // the groups and the metadata, so another leader continues where one stopped.
 //
 // A reassignment has these steps:
-//  1. cluster.Decider adds the new replicas to the metadata, where the old ones stay. On the new
+//  1. metadata.Decider adds the new replicas to the metadata, where the old ones stay. On the new
 //     brokers, partition.Manager.Sync opens empty replicas.
 //  2. On the partition's leader, move changes the members of the Raft group with
 //     raft.Group.Reconcile.
@@ -56,7 +56,7 @@ type reassigner struct {
 	node       raft.NodeID
 	groups     func() []*raft.Group
 	group      func(raft.GroupID) *raft.Group // nil if it is not open
-	image      func() *cluster.Image
+	image      func() *metadata.Image
 	outages    outages
 	unreadable func() map[raft.GroupID]bool // raft.Host.WithUnreadable
 	// tell sends a request to the controller; it is Controller.Do.
@@ -65,7 +65,7 @@ type reassigner struct {
 	reported throttle.LogLines[raft.GroupID] // the groups that wait
 
 	// The image and the version of outages when run last looked for changes. Only run uses them.
-	seenImage   *cluster.Image
+	seenImage   *metadata.Image
 	seenOutages uint64
 
 	mu     sync.Mutex                // guards the fields below
@@ -78,7 +78,7 @@ func newReassigner(node raft.NodeID, logger *slog.Logger) *reassigner {
 	return &reassigner{
 		node:      node,
 		logger:    logger,
-		seenImage: cluster.NewImage(),
+		seenImage: metadata.NewImage(),
 		due:       map[raft.GroupID]struct{}{},
 		moving:    map[raft.GroupID]bool{},
 		resume:    map[raft.GroupID]time.Time{},
@@ -129,7 +129,7 @@ func (r *reassigner) withWork() []*raft.Group {
 	for id := range unreadable {
 		r.due[id] = struct{}{}
 	}
-	for _, c := range cluster.ChangedTopics(r.seenImage, image) {
+	for _, c := range metadata.ChangedTopics(r.seenImage, image) {
 		if c.After == nil {
 			continue
 		}
@@ -186,7 +186,7 @@ func (r *reassigner) release(id raft.GroupID) {
 
 // hasWork reports whether this node leads g and has to move it: a reassignment is in progress, the
 // members of g differ from the metadata, or one of them is out of service. It sends no requests.
-func (r *reassigner) hasWork(image *cluster.Image, g *raft.Group) bool {
+func (r *reassigner) hasWork(image *metadata.Image, g *raft.Group) bool {
 	l := g.Leadership()
 	if l.Leader != r.node || !l.Ready {
 		return false
@@ -282,7 +282,7 @@ func (r *reassigner) move(ctx context.Context, g movingGroup) {
 }
 
 // step takes the next step of a move. Once the members are right, it ends the reassignment.
-func (r *reassigner) step(ctx context.Context, g movingGroup, p cluster.Partition) (raft.Reconciled, error) {
+func (r *reassigner) step(ctx context.Context, g movingGroup, p metadata.Partition) (raft.Reconciled, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	result, err := g.Reconcile(ctx, raft.Target{Voters: p.Target()})
@@ -308,7 +308,7 @@ func (r *reassigner) postpone(id raft.GroupID, why string) {
 
 // endReassignment tells the controller that the group has the members that its reassignment asked
 // for. Only then do the removed nodes delete their replicas.
-func (r *reassigner) endReassignment(ctx context.Context, g movingGroup, p cluster.Partition) error {
+func (r *reassigner) endReassignment(ctx context.Context, g movingGroup, p metadata.Partition) error {
 	req := kmsg.NewPtrAlterPartitionRequest()
 	// Version 2 has topic ids. Its broker epochs are not needed: Raft tells incarnations apart.
 	req.Version = 2

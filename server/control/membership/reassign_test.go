@@ -21,7 +21,7 @@ type copying struct {
 	last  log.Index
 }
 
-func (c copying) ID() raft.GroupID            { return raft.GroupID{Topic: cluster.TopicID{1}} }
+func (c copying) ID() raft.GroupID            { return raft.GroupID{Topic: metadata.TopicID{1}} }
 func (c copying) Leadership() raft.Leadership { return raft.Leadership{} }
 
 func (c copying) Progress() []raft.Progress {
@@ -42,10 +42,13 @@ func TestMoveWithoutProgressGivesUpItsSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var said bytes.Buffer
 		r := newReassigner(1, slog.New(slog.NewTextHandler(&said, nil)))
-		topic := &cluster.Topic{ID: cluster.TopicID{1}, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 2}, Adding: []raft.NodeID{2}}}}
-		image := cluster.NewImage()
+		topic := &metadata.Topic{
+			ID:         metadata.TopicID{1},
+			Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 2}, Adding: []raft.NodeID{2}}},
+		}
+		image := metadata.NewImage()
 		image.Topics[topic.ID] = topic
-		r.image = func() *cluster.Image { return image }
+		r.image = func() *metadata.Image { return image }
 		g := copying{time.Now(), 60}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
@@ -75,13 +78,15 @@ func (noOutages) OutagesVersion() uint64                      { return 0 }
 func TestOnlyChangedPartitionsAreChecked(t *testing.T) {
 	r := newReassigner(1, slog.New(slog.DiscardHandler))
 	r.unreadable = func() map[raft.GroupID]bool { return nil }
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	for i := range 100 {
-		topic := &cluster.Topic{ID: cluster.TopicID{1, byte(i)}, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{2}}}}
+		topic := &metadata.Topic{
+			ID: metadata.TopicID{1, byte(i)}, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{2}}},
+		}
 		image.Topics[topic.ID] = topic
 	}
 	looked := 0
-	r.image, r.outages = func() *cluster.Image { return image }, noOutages{}
+	r.image, r.outages = func() *metadata.Image { return image }, noOutages{}
 	r.groups = func() []*raft.Group { return nil }
 	r.group = func(raft.GroupID) *raft.Group {
 		looked++
@@ -91,7 +96,9 @@ func TestOnlyChangedPartitionsAreChecked(t *testing.T) {
 		if want == 1 {
 			next := *image
 			next.Topics = maps.Clone(image.Topics)
-			next.Topics[cluster.TopicID{1, 7}] = &cluster.Topic{ID: cluster.TopicID{1, 7}, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{2, 3}}}}
+			next.Topics[metadata.TopicID{1, 7}] = &metadata.Topic{
+				ID: metadata.TopicID{1, 7}, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{2, 3}}},
+			}
 			image = &next
 		}
 		looked = 0
@@ -99,7 +106,7 @@ func TestOnlyChangedPartitionsAreChecked(t *testing.T) {
 			t.Errorf("looked at %d partitions, want %d", looked, want)
 		}
 	}
-	r.leadershipChanged(raft.GroupID{Topic: cluster.TopicID{1, 9}}, raft.Leadership{Leader: 1, Ready: true})
+	r.leadershipChanged(raft.GroupID{Topic: metadata.TopicID{1, 9}}, raft.Leadership{Leader: 1, Ready: true})
 	if looked = 0; r.withWork() != nil || looked != 1 {
 		t.Errorf("looked at %d partitions after an election, want 1", looked)
 	}

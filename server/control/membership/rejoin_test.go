@@ -34,7 +34,7 @@ func TestSettingsGiveUpOnlyAnEmptyOrDisplacedDirectory(t *testing.T) {
 		"empty":                      {identity{}, config.Config{}, raft.ErrForgot, vacant, false},
 		"empty in a pod":             {identity{}, pod, raft.ErrForgot, vacant, true},
 	} {
-		m := &Members{node: &Node{id: 2, identity: c.id, settings: &c.settings, image: cluster.NewImage}}
+		m := &Members{node: &Node{id: 2, identity: c.id, settings: &c.settings, image: metadata.NewImage}}
 		ask := func() map[string]joinAnswer { return map[string]joinAnswer{"a:1": c.answer} }
 		if got := m.mayRejoin(c.refusal, raft.Directory{}, ask); got != c.want {
 			t.Errorf("%s: got %t", name, got)

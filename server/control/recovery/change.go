@@ -34,7 +34,7 @@ func (n *node) commit(ctx context.Context, c *change) (_ uint64, err error) {
 	} else if !n.Metadata.Leadership().Ready {
 		return 0, nil
 	}
-	entry := cluster.Entry{Base: image.Version, Nonce: rand.Uint64(), Records: c.records(image)}
+	entry := metadata.Entry{Base: image.Version, Nonce: rand.Uint64(), Records: c.records(image)}
 	outcome := n.Machine.Expect(entry.Nonce)
 	defer n.Machine.Forget(entry.Nonce)
 	if c.Seen != nil {
@@ -58,40 +58,44 @@ func (n *node) commit(ctx context.Context, c *change) (_ uint64, err error) {
 
 // records returns the records of a change. The lost nodes are unregistered, so new topics avoid them. They
 // stay in the assignments, so each partition gets its replicas back when they join with empty disks.
-func (c *change) records(image *cluster.Image) []cluster.Record {
-	records := []cluster.Record{cluster.ProducerIDsAllocated{Next: image.NextProducer + recoveryplan.ProducerMargin}}
+func (c *change) records(image *metadata.Image) []metadata.Record {
+	records := []metadata.Record{metadata.ProducerIDsAllocated{Next: image.NextProducer + recoveryplan.ProducerMargin}}
 	for _, id := range c.Lost {
 		if !image.Unregistered[id] {
-			records = append(records, cluster.BrokerUnregistered{ID: id})
+			records = append(records, metadata.BrokerUnregistered{ID: id})
 		}
 	}
 	for _, r := range c.Revivals {
 		if p, ok := image.Partition(r.Group.Topic, r.Group.Partition); ok && !slices.Contains(p.Replicas, r.Node) {
-			records = append(records,
-				cluster.PartitionChanged{Topic: r.Group.Topic, Number: r.Group.Partition, Partition: moveTo(p, r.Node)})
+			records = append(
+				records,
+				metadata.PartitionChanged{
+					Topic: r.Group.Topic, Number: r.Group.Partition, Partition: moveTo(p, r.Node),
+				},
+			)
 		}
 	}
 	if order, needed := c.promotion(image); needed {
-		records = append(records, cluster.ConfigChanged{
-			Scope: cluster.ScopeBroker, Broker: raft.NoNode, Key: lease.PromoteConfig, Value: new(order.String()),
+		records = append(records, metadata.ConfigChanged{
+			Scope: metadata.ScopeBroker, Broker: raft.NoNode, Key: lease.PromoteConfig, Value: new(order.String()),
 		})
 	}
 	return records
 }
 
 // moveTo begins a reassignment in which node takes the place of a partition's last replica.
-func moveTo(p cluster.Partition, node raft.NodeID) cluster.Partition {
+func moveTo(p metadata.Partition, node raft.NodeID) metadata.Partition {
 	target, added := p.Target(), []raft.NodeID{node}
-	return cluster.Partition{
+	return metadata.Partition{
 		Replicas: slices.Concat(added, p.Replicas), Adding: slices.Concat(added, p.Adding),
 		Removing: slices.Concat(target[len(target)-1:], p.Removing), Epoch: p.Epoch + 1,
 	}
 }
 
 // promotion returns the order to begin a timeline, unless that of an earlier recovery is still due.
-func (c *change) promotion(image *cluster.Image) (_ lease.Promote, needed bool) {
+func (c *change) promotion(image *metadata.Image) (_ lease.Promote, needed bool) {
 	timeline := max(c.Timeline, 1)
 	earlier, _ := lease.ParsePromote(image.BrokerConfigs[raft.NoNode][lease.PromoteConfig])
 	due := earlier.IsRecovery() && earlier.Timeline > timeline
-	return lease.AfterRecovery(timeline + 1), image.Feature(cluster.FeatureArchive) > 0 && !due
+	return lease.AfterRecovery(timeline + 1), image.Feature(metadata.FeatureArchive) > 0 && !due
 }

@@ -99,7 +99,7 @@ func (n *node) execute(ctx context.Context, p *plan, q recoveryplan.Request) err
 	return err
 }
 
-func isShard(id raft.GroupID) bool { return id.Topic == cluster.CoordinatorTopic }
+func isShard(id raft.GroupID) bool { return id.Topic == metadata.CoordinatorTopic }
 
 // shutOut returns the order that refuses the directories of the lost nodes, and the earlier ones of the
 // joiners. If the metadata has lost its majority, it also confirms those of the survivors: the lost nodes

@@ -30,7 +30,7 @@ type Config struct {
 	Host     *raft.Host
 	Peers    *peer.Peers
 	Metadata *raft.Metadata
-	Machine  *cluster.Machine
+	Machine  *metadata.Machine
 	Replicas *partition.Manager
 	Shards   *coordinator.Host
 	Founders []int32 // the nodes in the settings

@@ -105,7 +105,7 @@ func (s *survey) plan(empty bool) *plan {
 	p := &plan{survey: s, stranded: map[raft.GroupID]bool{}, Plan: recoveryplan.Plan{
 		Cluster: s.image.ClusterID, Lost: s.describe(s.silent), Survivors: s.describe(s.nodes()),
 		Joiners: []int32{}, Partitions: []recoveryplan.Partition{},
-		Archive: s.image.Feature(cluster.FeatureArchive) > 0,
+		Archive: s.image.Feature(metadata.FeatureArchive) > 0,
 	}}
 	if !s.metadata().hasMajority(nil) {
 		p.MetadataFrom = new(int32(s.latest))
@@ -144,7 +144,7 @@ func (s *survey) plan(empty bool) *plan {
 }
 
 // assigned returns the replicas that the answering nodes have or will open.
-func (s *survey) assigned(placed cluster.Partition, stored replicas) replicas {
+func (s *survey) assigned(placed metadata.Partition, stored replicas) replicas {
 	left := replicas{}
 	for _, id := range placed.Replicas {
 		if r := s.reports[id]; r != nil {
@@ -156,7 +156,7 @@ func (s *survey) assigned(placed cluster.Partition, stored replicas) replicas {
 }
 
 // add decides the fate of a partition without a majority.
-func (p *plan) add(t *cluster.Topic, id raft.GroupID, left replicas, mayEmpty bool) {
+func (p *plan) add(t *metadata.Topic, id raft.GroupID, left replicas, mayEmpty bool) {
 	one := recoveryplan.Partition{Topic: t.Name, Partition: id.Partition, Internal: t.Internal()}
 	node, obstacle := left.best(), left.obstacle()
 	switch r := left[node]; {

@@ -45,7 +45,7 @@ func TestGroupsWithAMajorityAreLeftAlone(t *testing.T) {
 func TestFateOfAPartition(t *testing.T) {
 	const goesOn, empty, stranded = recoveryplan.Continue, recoveryplan.Empty, recoveryplan.Stranded
 	damaged, busy := &partition.Remains{Unreadable: "bad", Damaged: true}, &partition.Remains{Unreadable: "EMFILE"}
-	topic := &cluster.Topic{Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1, 2, 3}}}}
+	topic := &metadata.Topic{Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 2, 3}}}}
 	for name, c := range map[string]struct {
 		left     replicas
 		mayEmpty bool

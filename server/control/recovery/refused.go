@@ -30,7 +30,7 @@ const dialTimeout = 2 * time.Second
 // reportWithoutLink asks a node for its report if either it or this node is refused. Otherwise it returns
 // raft.ErrUnreachable, as it does for a refused node that the operator has named as lost. image may be nil.
 func (n *node) reportWithoutLink(
-	ctx context.Context, id raft.NodeID, image *cluster.Image, lost bool,
+	ctx context.Context, id raft.NodeID, image *metadata.Image, lost bool,
 ) (*report, error) {
 	refused := n.Host.Refusal() != nil
 	if lost && !refused {

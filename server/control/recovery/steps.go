@@ -150,7 +150,7 @@ func (n *node) limitOffsets(partitions []revival) result {
 
 func shardGroups(shards []int32) (ids []raft.GroupID) {
 	for _, shard := range shards {
-		ids = append(ids, raft.GroupID{Topic: cluster.CoordinatorTopic, Partition: shard})
+		ids = append(ids, raft.GroupID{Topic: metadata.CoordinatorTopic, Partition: shard})
 	}
 	return ids
 }

@@ -53,8 +53,8 @@ func (n *node) report() (*report, error) {
 }
 
 // replay returns the metadata as it is if all entries of this node's log count as committed.
-func (n *node) replay(own *raft.Standing) (*cluster.Image, error) {
-	machine := cluster.NewMachine()
+func (n *node) replay(own *raft.Standing) (*metadata.Image, error) {
+	machine := metadata.NewMachine()
 	if own.LastIndex == 0 {
 		return machine.Image(), nil
 	}
@@ -63,7 +63,7 @@ func (n *node) replay(own *raft.Standing) (*cluster.Image, error) {
 }
 
 // membersOf returns the nodes that are registered, vote on the metadata, or have replicas.
-func membersOf(image *cluster.Image, r *report) []raft.NodeID {
+func membersOf(image *metadata.Image, r *report) []raft.NodeID {
 	nodes := slices.AppendSeq(slices.Clone(r.Metadata.Voters), maps.Keys(image.Brokers))
 	for _, t := range image.Topics {
 		for _, p := range t.Partitions {
@@ -79,7 +79,7 @@ type survey struct {
 	reports map[raft.NodeID]*report
 	silent  []raft.NodeID
 	latest  raft.NodeID    // has the most complete metadata
-	image   *cluster.Image // of that node
+	image   *metadata.Image // of that node
 }
 
 func (s *survey) nodes() []raft.NodeID { return slices.Sorted(maps.Keys(s.reports)) }
@@ -171,7 +171,7 @@ func (s *survey) metadata() replicas {
 
 func (s *survey) chooseMetadata() (err error) {
 	s.latest = s.metadata().best()
-	s.image, err = cluster.RestoreImage(s.reports[s.latest].Image)
+	s.image, err = metadata.RestoreImage(s.reports[s.latest].Image)
 	return err
 }
 

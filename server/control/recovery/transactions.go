@@ -47,7 +47,7 @@ func (n *node) endOwnTransactions(ctx context.Context, coordinators []raft.NodeI
 
 func markerFor(p verdict.Producer, outcome verdict.Outcome) handler.TransactionMarker {
 	return handler.TransactionMarker{
-		Partition: cluster.TopicPartition{Topic: p.Topic, Partition: p.Partition},
+		Partition: metadata.TopicPartition{Topic: p.Topic, Partition: p.Partition},
 		Marker: partition.Marker{
 			ProducerID: p.ID, ProducerEpoch: p.Epoch, CoordinatorEpoch: max(p.CoordinatorEpoch, 0),
 			Commit: outcome == verdict.Commit,
@@ -100,7 +100,7 @@ func (n *node) judge(
 			answered[id] = true
 		}
 	}
-	if len(answered) < cluster.CoordinatorShards {
+	if len(answered) < metadata.CoordinatorShards {
 		return nil, errors.New("not all transactions have a coordinator")
 	}
 	return outcomes, nil

@@ -21,7 +21,7 @@ import (
 
 // writeToExchange routes the dead letters of a queue through its dead-letter exchange. After an
 // error all of them are written again, so some queues may get them twice.
-func (l *DeadLetters) writeToExchange(ctx context.Context, from cluster.TopicPartition, letters []batch.Record) error {
+func (l *DeadLetters) writeToExchange(ctx context.Context, from metadata.TopicPartition, letters []batch.Record) error {
 	if err := l.Recent(ctx); err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ type terms struct {
 
 // route adds a dead letter to the records of its destinations.
 func (l *DeadLetters) route(
-	image *cluster.Image, q *routing.Queue, letter *batch.Record, byTopic map[string][]batch.Record,
+	image *metadata.Image, q *routing.Queue, letter *batch.Record, byTopic map[string][]batch.Record,
 ) error {
 	name, _, ok := q.DeadLetterExchange()
 	if !ok {
@@ -86,7 +86,7 @@ func (l *DeadLetters) route(
 			l.warnOfDrop(q, "they would circle for ever through "+queue)
 			dropped = ""
 		default:
-			to, level := image.Routing.Queue(t.Name), image.Feature(cluster.FeatureQueue)
+			to, level := image.Routing.Queue(t.Name), image.Feature(metadata.FeatureQueue)
 			in := terms{m.PriorityIn(to, t.Configs), image.Routing.SenderTTL(t.Name, level)}
 			if !m.Properties.Has(amqp.Priority) {
 				in.priority = ownPriority(letter)

@@ -42,7 +42,7 @@ type DeadLetters struct {
 	// These are only for dead-letter exchanges.
 	Recent   func(context.Context) error // leadership.Contact.Recent
 	Allows   func(routing.Link) bool     // ownership.Registry.Allows
-	Resolver *cluster.Resolver
+	Resolver *metadata.Resolver
 
 	drops throttle.LogLines[struct{}]
 }
@@ -52,7 +52,7 @@ var _ partition.DeadLetters = (*DeadLetters)(nil)
 // WriteDeadLetters implements partition.DeadLetters. If the topic does not exist, it creates the
 // topic as a queue. Otherwise records that cannot be processed would block their queue for good.
 func (l *DeadLetters) WriteDeadLetters(
-	ctx context.Context, topic string, from cluster.TopicPartition, records []batch.Record,
+	ctx context.Context, topic string, from metadata.TopicPartition, records []batch.Record,
 ) (written int, err error) {
 	if topic == routing.ToExchange {
 		if err := l.writeToExchange(ctx, from, records); err != nil {
@@ -77,13 +77,13 @@ func (l *DeadLetters) WriteDeadLetters(
 // placedLetters are the dead letters for one partition.
 type placedLetters struct {
 	topic   string
-	to      cluster.TopicPartition
+	to      metadata.TopicPartition
 	records []batch.Record
 }
 
 // place divides dead letters among the partitions of a topic. A queue gets them like any message.
 // Otherwise their source partition decides, as in Kafka.
-func (l *DeadLetters) place(t *cluster.Topic, from cluster.TopicPartition, records []batch.Record) []placedLetters {
+func (l *DeadLetters) place(t *metadata.Topic, from metadata.TopicPartition, records []batch.Record) []placedLetters {
 	placement, byPartition := l.Image().Placement(t.Name), map[int32][]batch.Record{}
 	isQueue := strings.Contains(t.Configs["cleanup.policy"], "ack")
 	for _, r := range records {
@@ -95,7 +95,7 @@ func (l *DeadLetters) place(t *cluster.Topic, from cluster.TopicPartition, recor
 	}
 	var parts []placedLetters
 	for _, p := range slices.Sorted(maps.Keys(byPartition)) {
-		parts = append(parts, placedLetters{t.Name, cluster.TopicPartition{Topic: t.ID, Partition: p}, byPartition[p]})
+		parts = append(parts, placedLetters{t.Name, metadata.TopicPartition{Topic: t.ID, Partition: p}, byPartition[p]})
 	}
 	return parts
 }
@@ -103,7 +103,7 @@ func (l *DeadLetters) place(t *cluster.Topic, from cluster.TopicPartition, recor
 // insist repeats each write while this node leads the source and the topic exists. If it gave up, the
 // earlier partitions would get the same dead letters at each attempt. After a minute it does give up if
 // the metadata has changed, because an operator may have chosen another route.
-func (l *DeadLetters) insist(ctx context.Context, from cluster.TopicPartition, parts []placedLetters) error {
+func (l *DeadLetters) insist(ctx context.Context, from metadata.TopicPartition, parts []placedLetters) error {
 	began, version := time.Now(), l.Image().Version
 	for len(parts) > 0 {
 		next := &parts[0]
@@ -158,7 +158,7 @@ func (l *DeadLetters) write(ctx context.Context, part placedLetters) (written in
 }
 
 // topic returns the dead-letter topic, and creates it if it does not exist.
-func (l *DeadLetters) topic(ctx context.Context, name string) (*cluster.Topic, error) {
+func (l *DeadLetters) topic(ctx context.Context, name string) (*metadata.Topic, error) {
 	if t := l.Image().TopicsByName[name]; t != nil {
 		return t, nil
 	}
@@ -187,7 +187,7 @@ func (l *DeadLetters) topic(ctx context.Context, name string) (*cluster.Topic, e
 
 // send writes one batch. It calls serveDeadLetters on the partition's leader, and follows that
 // leader until ctx ends.
-func (l *DeadLetters) send(ctx context.Context, to cluster.TopicPartition, records []batch.Record) error {
+func (l *DeadLetters) send(ctx context.Context, to metadata.TopicPartition, records []batch.Record) error {
 	b, err := batch.BuildRecords(records, batch.BuildOptions{Codec: codecFor(records)})
 	if err != nil {
 		return err
@@ -226,7 +226,7 @@ const deadLettersService peer.Service[deadLetterRequest, peer.Errors] = peer.Dea
 
 // deadLetterRequest asks the leader of a partition to append a batch of dead letters.
 type deadLetterRequest struct {
-	to    cluster.TopicPartition
+	to    metadata.TopicPartition
 	batch []byte
 }
 

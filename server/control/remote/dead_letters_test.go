@@ -19,15 +19,17 @@ import (
 
 // lettersTo returns a writer for the topic "dead", whose leader is another node.
 func lettersTo(leader func(batch.Batch) error) *DeadLetters {
-	image := cluster.NewImage()
-	image.TopicsByName["dead"] = &cluster.Topic{ID: cluster.TopicID{1}, Name: "dead", Partitions: make([]cluster.Partition, 1)}
+	image := metadata.NewImage()
+	image.TopicsByName["dead"] = &metadata.Topic{
+		ID: metadata.TopicID{1}, Name: "dead", Partitions: make([]metadata.Partition, 1),
+	}
 	var network peertest.Network
 	peer.Handle(network.Node(2), deadLettersService, func(_ context.Context, _ raft.NodeID, req deadLetterRequest) (peer.Errors, error) {
 		return peer.Errors{leader(req.batch)}, nil
 	})
 	return &DeadLetters{Config: Config{
-		Peers: network.Node(1), Image: func() *cluster.Image { return image }, Logger: slog.New(slog.DiscardHandler),
-		Leader: func(cluster.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: 2} },
+		Peers: network.Node(1), Image: func() *metadata.Image { return image }, Logger: slog.New(slog.DiscardHandler),
+		Leader: func(metadata.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: 2} },
 	}}
 }
 
@@ -51,7 +53,10 @@ func TestDeadLettersOfASmallTopic(t *testing.T) {
 		records = append(records, batch.Record{Key: []byte(key), Value: make([]byte, 400)})
 	}
 	records[3].Value = make([]byte, 2*limit) // its dead letter has no record
-	if n, err := l.WriteDeadLetters(t.Context(), "dead", cluster.TopicPartition{}, records); err != nil || n != len(records) {
+	if n, err := l.WriteDeadLetters(
+		t.Context(), "dead", metadata.TopicPartition{}, records,
+	); err != nil ||
+		n != len(records) {
 		t.Fatal(n, err)
 	}
 	want := []string{"a", "b", "c", "", "e"}
@@ -108,13 +113,19 @@ func TestDeadLettersOfACompactedTopic(t *testing.T) {
 		}
 		return nil
 	})
-	n, err := l.WriteDeadLetters(t.Context(), "dead", cluster.TopicPartition{}, []batch.Record{{Value: make([]byte, 2000)}, {Key: []byte("k")}})
+	n, err := l.WriteDeadLetters(
+		t.Context(), "dead", metadata.TopicPartition{},
+		[]batch.Record{{Value: make([]byte, 2000)}, {Key: []byte("k")}},
+	)
 	want := []string{queueing.KeylessHeader, queueing.TruncatedHeader}
 	if n != 2 || err != nil || !slices.Equal(marks, want) {
 		t.Errorf("%d written, %v; headers %q, want %q", n, err, marks, want)
 	}
 	l = lettersTo(func(batch.Batch) error { return kerr.MessageTooLarge })
-	if n, err := l.WriteDeadLetters(t.Context(), "dead", cluster.TopicPartition{}, make([]batch.Record, 3)); n != 0 || !errors.Is(err, kerr.MessageTooLarge) {
+	if n, err := l.WriteDeadLetters(
+		t.Context(), "dead", metadata.TopicPartition{}, make([]batch.Record, 3),
+	); n != 0 ||
+		!errors.Is(err, kerr.MessageTooLarge) {
 		t.Errorf("a topic that takes nothing: %d written, %v", n, err)
 	}
 }

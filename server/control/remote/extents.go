@@ -19,8 +19,8 @@ type Extents struct {
 
 // All returns the extents of all partitions. Where the leader does not answer, it is that of this
 // node's replica, which may be a few seconds old, or missing.
-func (e *Extents) All(ctx context.Context) map[cluster.TopicPartition]coordinator.Extent {
-	all := map[cluster.TopicPartition]coordinator.Extent{}
+func (e *Extents) All(ctx context.Context) map[metadata.TopicPartition]coordinator.Extent {
+	all := map[metadata.TopicPartition]coordinator.Extent{}
 	for _, p := range e.partitions.Partitions() {
 		start, end, _ := p.Offsets()
 		all[p.TopicPartition()] = coordinator.Extent{Start: start, End: end}
@@ -55,15 +55,18 @@ func (e *Extents) serve(context.Context, raft.NodeID, peer.Empty) (ledExtents, e
 const extentsService peer.Service[peer.Empty, ledExtents] = peer.Extents
 
 // ledExtents are the extents of the partitions that a broker leads.
-type ledExtents map[cluster.TopicPartition]coordinator.Extent
+type ledExtents map[metadata.TopicPartition]coordinator.Extent
 
 // Fields implements peer.Message.
 func (l *ledExtents) Fields(f *peer.Fields) {
 	f.Version(1)
-	peer.Entries(f, (*map[cluster.TopicPartition]coordinator.Extent)(l), func(p *cluster.TopicPartition, e *coordinator.Extent) {
-		peer.ID(f, &p.Topic)
-		peer.Int(f, &p.Partition)
-		peer.Int(f, &e.Start)
-		peer.Int(f, &e.End)
-	})
+	peer.Entries(
+		f, (*map[metadata.TopicPartition]coordinator.Extent)(l),
+		func(p *metadata.TopicPartition, e *coordinator.Extent) {
+			peer.ID(f, &p.Topic)
+			peer.Int(f, &p.Partition)
+			peer.Int(f, &e.Start)
+			peer.Int(f, &e.End)
+		},
+	)
 }

@@ -33,7 +33,7 @@ func (w MarkerWriter) WriteMarkers(ctx context.Context, markers []handler.Transa
 	var wg sync.WaitGroup
 	for i := range markers {
 		m := &markers[i]
-		if m.Partition.Topic == cluster.CoordinatorTopic {
+		if m.Partition.Topic == metadata.CoordinatorTopic {
 			wg.Go(func() {
 				errs[i] = w.shards.EndTransaction(ctx, m.Partition.Partition, group.Marker(m.Marker))
 			})

@@ -92,7 +92,7 @@ func (m *Markers) Complete(ctx context.Context, c txn.Completion, done func()) {
 	for i, p := range c.Partitions {
 		pending[i] = &pendingMarker{
 			TransactionMarker: handler.TransactionMarker{
-				Partition: cluster.TopicPartition{Topic: p.Topic, Partition: p.Partition},
+				Partition: metadata.TopicPartition{Topic: p.Topic, Partition: p.Partition},
 				Marker: partition.Marker{
 					ProducerID: c.ProducerID, ProducerEpoch: c.Epoch, CoordinatorEpoch: c.CoordinatorEpoch,
 					Commit: c.Commit, TransactionVersion: c.Version,

@@ -24,42 +24,42 @@ import (
 // markedCluster has nodes that receive markers, and the sender's view of the leaders.
 type markedCluster struct {
 	mu      sync.Mutex
-	image   *cluster.Image
-	leaders map[cluster.TopicPartition]raft.NodeID // the sender's view
-	really  map[cluster.TopicPartition]raft.NodeID
+	image   *metadata.Image
+	leaders map[metadata.TopicPartition]raft.NodeID // the sender's view
+	really  map[metadata.TopicPartition]raft.NodeID
 	down    map[raft.NodeID]bool
 	answer  func(m handler.TransactionMarker) *kerr.Error
-	written map[cluster.TopicPartition]int
+	written map[metadata.TopicPartition]int
 	calls   int
 	largest int
 }
 
 func newMarkedCluster(partitions int) *markedCluster {
 	c := &markedCluster{
-		image:   &cluster.Image{Version: 5, Topics: map[cluster.TopicID]*cluster.Topic{}},
-		leaders: map[cluster.TopicPartition]raft.NodeID{}, really: map[cluster.TopicPartition]raft.NodeID{},
-		down: map[raft.NodeID]bool{}, written: map[cluster.TopicPartition]int{},
+		image:   &metadata.Image{Version: 5, Topics: map[metadata.TopicID]*metadata.Topic{}},
+		leaders: map[metadata.TopicPartition]raft.NodeID{}, really: map[metadata.TopicPartition]raft.NodeID{},
+		down: map[raft.NodeID]bool{}, written: map[metadata.TopicPartition]int{},
 	}
-	topic := &cluster.Topic{ID: cluster.TopicID{1}, Name: "t", Partitions: make([]cluster.Partition, partitions)}
+	topic := &metadata.Topic{ID: metadata.TopicID{1}, Name: "t", Partitions: make([]metadata.Partition, partitions)}
 	c.image.Topics[topic.ID] = topic
 	for p := range int32(partitions) {
-		tp := cluster.TopicPartition{Topic: topic.ID, Partition: p}
+		tp := metadata.TopicPartition{Topic: topic.ID, Partition: p}
 		c.leaders[tp] = raft.NodeID(1 + p%3)
 		c.really[tp] = c.leaders[tp]
 	}
 	return c
 }
 
-func (c *markedCluster) leader(topic cluster.TopicID, p int32) raft.Leadership {
+func (c *markedCluster) leader(topic metadata.TopicID, p int32) raft.Leadership {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n, known := c.leaders[cluster.TopicPartition{Topic: topic, Partition: p}]; known {
+	if n, known := c.leaders[metadata.TopicPartition{Topic: topic, Partition: p}]; known {
 		return raft.Leadership{Leader: n, Epoch: 1}
 	}
 	return raft.Leadership{Leader: raft.NoNode}
 }
 
-func (c *markedCluster) currentImage() *cluster.Image {
+func (c *markedCluster) currentImage() *metadata.Image {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.image
@@ -104,7 +104,7 @@ func (c *markedCluster) write(node raft.NodeID, batch markerBatch) peer.Errors {
 }
 
 // count returns how often a partition's marker was written.
-func (c *markedCluster) count(p cluster.TopicPartition) int {
+func (c *markedCluster) count(p metadata.TopicPartition) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.written[p]
@@ -121,16 +121,19 @@ func (c *markedCluster) sender() *Markers {
 	return NewMarkers(Config{Image: c.currentImage, Leader: c.leader, Peers: c.peers(), Logger: slog.New(slog.DiscardHandler)})
 }
 
-func completion(id int64, metadata uint64, partitions ...cluster.TopicPartition) txn.Completion {
-	c := txn.Completion{TransactionalID: fmt.Sprint("tx", id), ProducerID: id, Epoch: 3, CoordinatorEpoch: 9, Commit: true, Version: 2, Metadata: metadata}
+func completion(id int64, version uint64, partitions ...metadata.TopicPartition) txn.Completion {
+	c := txn.Completion{
+		TransactionalID: fmt.Sprint("tx", id), ProducerID: id, Epoch: 3, CoordinatorEpoch: 9, Commit: true,
+		Version: 2, Metadata: version,
+	}
 	for _, p := range partitions {
 		c.Partitions = append(c.Partitions, txn.Partition{Topic: p.Topic, Partition: p.Partition})
 	}
 	return c
 }
 
-func tp(p int32) cluster.TopicPartition {
-	return cluster.TopicPartition{Topic: cluster.TopicID{1}, Partition: p}
+func tp(p int32) metadata.TopicPartition {
+	return metadata.TopicPartition{Topic: metadata.TopicID{1}, Partition: p}
 }
 
 func TestMarkersFollowPartitions(t *testing.T) {
@@ -138,11 +141,11 @@ func TestMarkersFollowPartitions(t *testing.T) {
 		c := newMarkedCluster(9)
 		m := c.sender()
 		defer m.Close()
-		delete(c.leaders, tp(1))                                  // leader unknown
-		c.really[tp(2)] = 1                                       // moved
-		c.down[3] = true                                          // and with it the leaders of 5 and 8
-		gone := cluster.TopicPartition{Topic: cluster.TopicID{7}} // deleted
-		grown := tp(9)                                            // newer than the sender's metadata
+		delete(c.leaders, tp(1))                                    // leader unknown
+		c.really[tp(2)] = 1                                         // moved
+		c.down[3] = true                                            // and with it the leaders of 5 and 8
+		gone := metadata.TopicPartition{Topic: metadata.TopicID{7}} // deleted
+		grown := tp(9)                                              // newer than the sender's metadata
 		var done atomic.Int32
 		m.Complete(context.Background(), completion(1, 6, tp(0), tp(1), tp(2), tp(5), gone, grown), func() { done.Add(1) })
 		time.Sleep(30 * time.Second)

@@ -14,8 +14,8 @@ import (
 )
 
 func messages() []messagetest.Example {
-	topic := cluster.TopicID{1, 2, 3, 15: 0xff}
-	partitions := []cluster.TopicPartition{{Topic: topic, Partition: 70}, {Partition: 1}}
+	topic := metadata.TopicID{1, 2, 3, 15: 0xff}
+	partitions := []metadata.TopicPartition{{Topic: topic, Partition: 70}, {Partition: 1}}
 	return []messagetest.Example{
 		{
 			Name: "markers",
@@ -62,7 +62,7 @@ func messages() []messagetest.Example {
 		{
 			Name:    "question for committed offsets",
 			Hex:     "01e80702010203000000000000000000000000ff00000000000000000000000000000000",
-			Message: &floorsRequest{version: 1000, topics: []cluster.TopicID{topic, {}}},
+			Message: &floorsRequest{version: 1000, topics: []metadata.TopicID{topic, {}}},
 		},
 		{
 			Name: "committed offsets",

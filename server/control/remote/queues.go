@@ -31,7 +31,7 @@ const (
 type Queues struct {
 	Config
 	partitions *partition.Manager
-	committed  func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) // coordinator.Host.Committed
+	committed  func([]metadata.TopicID) ([]int32, []coordinator.CommittedFloor) // coordinator.Host.Committed
 	warning    throttle.LogLine                                                // only Run uses it
 }
 
@@ -43,7 +43,7 @@ func (q *Queues) Run(ctx context.Context) {
 
 func (q *Queues) look(ctx context.Context) {
 	due := map[*partition.Partition]partition.Reclaimable{}
-	topics := map[cluster.TopicID]struct{}{}
+	topics := map[metadata.TopicID]struct{}{}
 	for _, p := range q.partitions.Queues() {
 		p.Delivery().PassUnwanted()
 		p.ExpireQueue()
@@ -78,10 +78,10 @@ var errShards = errors.New("some group coordinators do not answer")
 
 // floors has the lowest offset that any consumer group still needs, for each partition that groups
 // use. nil means that they are unknown.
-type floors map[cluster.TopicPartition]log.Offset
+type floors map[metadata.TopicPartition]log.Offset
 
 // of returns the offset from which the records of a partition must stay.
-func (f floors) of(p cluster.TopicPartition) log.Offset {
+func (f floors) of(p metadata.TopicPartition) log.Offset {
 	if f == nil {
 		return 0 // an unknown consumer group may need all records
 	}
@@ -92,7 +92,7 @@ func (f floors) of(p cluster.TopicPartition) log.Offset {
 }
 
 // floors asks all coordinators. It returns nil and an error unless each shard has answered.
-func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}) (floors, error) {
+func (q *Queues) floors(ctx context.Context, topics map[metadata.TopicID]struct{}) (floors, error) {
 	image := q.Image()
 	request := floorsRequest{version: image.Version, topics: slices.Collect(maps.Keys(topics))}
 	asked := map[int32]bool{}
@@ -102,7 +102,7 @@ func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}
 			asked[s] = true
 		}
 		for _, f := range answer.floors {
-			p := cluster.TopicPartition{Topic: f.Topic, Partition: f.Partition}
+			p := metadata.TopicPartition{Topic: f.Topic, Partition: f.Partition}
 			if known, ok := lowest[p]; !ok || log.Offset(f.Offset) < known {
 				lowest[p] = log.Offset(f.Offset)
 			}
@@ -111,7 +111,7 @@ func (q *Queues) floors(ctx context.Context, topics map[cluster.TopicID]struct{}
 	own, err := q.serve(ctx, q.Peers.Node(), request)
 	add(q.Peers.Node(), own, err)
 	peer.CallEach(ctx, q.Peers, q.brokers(), floorsService, request, add)
-	shards := image.Topics[cluster.CoordinatorTopic]
+	shards := image.Topics[metadata.CoordinatorTopic]
 	if shards == nil || len(asked) < len(shards.Partitions) {
 		return nil, fmt.Errorf("%w: only %d shards answered", errShards, len(asked))
 	}
@@ -130,14 +130,14 @@ const floorsService peer.Service[floorsRequest, floorsResponse] = peer.Floors
 // not answer: it may not know a topic or its new partitions, nor the groups that use them.
 type floorsRequest struct {
 	version uint64 // of the metadata
-	topics  []cluster.TopicID
+	topics  []metadata.TopicID
 }
 
 // Fields implements peer.Message.
 func (q *floorsRequest) Fields(f *peer.Fields) {
 	f.Version(1)
 	peer.Uint(f, &q.version)
-	peer.List(f, &q.topics, 16, func(id *cluster.TopicID) { peer.ID(f, id) })
+	peer.List(f, &q.topics, 16, func(id *metadata.TopicID) { peer.ID(f, id) })
 }
 
 var _ extension.Versioned = (*floorsRequest)(nil)

@@ -37,27 +37,36 @@ func TestQueuesComplain(t *testing.T) {
 // names no version.
 func TestFloorsOfBrokersThatLag(t *testing.T) {
 	const node, other = 1, 2
-	at := func(version uint64) func() *cluster.Image {
-		image := cluster.NewImage()
+	at := func(version uint64) func() *metadata.Image {
+		image := metadata.NewImage()
 		image.Version = version
-		image.Brokers[other] = cluster.Broker{ID: other}
-		image.Topics[cluster.CoordinatorTopic] = &cluster.Topic{ID: cluster.CoordinatorTopic, Partitions: make([]cluster.Partition, 1)}
-		return func() *cluster.Image { return image }
+		image.Brokers[other] = metadata.Broker{ID: other}
+		image.Topics[metadata.CoordinatorTopic] = &metadata.Topic{
+			ID: metadata.CoordinatorTopic, Partitions: make([]metadata.Partition, 1),
+		}
+		return func() *metadata.Image { return image }
 	}
-	floors := []coordinator.CommittedFloor{{Topic: cluster.TopicID{1}, Partition: 0, Offset: 5}}
+	floors := []coordinator.CommittedFloor{{Topic: metadata.TopicID{1}, Partition: 0, Offset: 5}}
 	for _, version := range []uint64{9, 10, 11} {
 		var network peertest.Network
-		there := &Queues{Config: Config{Image: at(version)}, committed: func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) {
-			return []int32{0}, floors
-		}}
+		there := &Queues{
+			Config: Config{Image: at(version)},
+			committed: func([]metadata.TopicID) ([]int32, []coordinator.CommittedFloor) {
+				return []int32{0}, floors
+			},
+		}
 		state := peer.State{Version: func() uint64 { return version }}
 		peer.Handle(network.NodeWithState(other, state), floorsService, there.serve)
 		here := &Queues{
 			Config:    Config{Peers: network.NodeWithState(node, peer.State{}), Image: at(10)},
-			committed: func([]cluster.TopicID) ([]int32, []coordinator.CommittedFloor) { return nil, nil },
+			committed: func([]metadata.TopicID) ([]int32, []coordinator.CommittedFloor) { return nil, nil },
 		}
-		got, err := here.floors(t.Context(), map[cluster.TopicID]struct{}{{1}: {}})
-		used, unused := cluster.TopicPartition{Topic: cluster.TopicID{1}}, cluster.TopicPartition{Topic: cluster.TopicID{2}}
+		got, err := here.floors(t.Context(), map[metadata.TopicID]struct{}{{1}: {}})
+		used, unused := metadata.TopicPartition{
+			Topic: metadata.TopicID{1},
+		}, metadata.TopicPartition{
+			Topic: metadata.TopicID{2},
+		}
 		if version < 10 {
 			if !errors.Is(err, errShards) || got.of(unused) != 0 {
 				t.Errorf("version %d: %v, %v", version, got, err)

@@ -19,8 +19,8 @@ import (
 // Config tells the senders where the leaders are. All fields are required.
 type Config struct {
 	Peers  *peer.Peers
-	Image  func() *cluster.Image
-	Leader func(topic cluster.TopicID, partition int32) raft.Leadership
+	Image  func() *metadata.Image
+	Leader func(topic metadata.TopicID, partition int32) raft.Leadership
 	Alive  func(raft.NodeID) bool
 	// Control sends a request to the controller, and waits until new partitions have leaders.
 	Control func(context.Context, kmsg.Request) (kmsg.Response, error)

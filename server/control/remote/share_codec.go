@@ -21,7 +21,7 @@ const (
 	shareDescribe
 	shareDescribeDecided
 	shareAdd
-	shareReport // only from cluster.JobsLevel on
+	shareReport // only from metadata.JobsLevel on
 )
 
 type shareRequest struct {

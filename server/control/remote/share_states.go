@@ -26,30 +26,30 @@ type ShareStates struct{ Config }
 
 var _ interface {
 	coordinator.ShareStates
-	extension.ShareReporter[cluster.TopicPartition, coordinator.ShareState]
+	extension.ShareReporter[metadata.TopicPartition, coordinator.ShareState]
 } = (*ShareStates)(nil)
 
 // Initialize implements coordinator.ShareStates.
 func (s *ShareStates) Initialize(
-	ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition,
+	ctx context.Context, group string, epoch share.Epoch, partitions []metadata.TopicPartition,
 ) []error {
 	return shareErrors(s.send(ctx, shareRequest{op: shareInitialize, group: group, epoch: epoch, starts: withoutStart(partitions)}))
 }
 
 // Add implements coordinator.ShareStates.
 func (s *ShareStates) Add(
-	ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition,
+	ctx context.Context, group string, epoch share.Epoch, partitions []metadata.TopicPartition,
 ) []error {
 	return shareErrors(s.send(ctx, shareRequest{op: shareAdd, group: group, epoch: epoch, starts: withoutStart(partitions)}))
 }
 
 // Delete implements coordinator.ShareStates.
 func (s *ShareStates) Delete(
-	ctx context.Context, group string, epoch share.Epoch, partitions []cluster.TopicPartition,
+	ctx context.Context, group string, epoch share.Epoch, partitions []metadata.TopicPartition,
 ) []error {
 	errs := shareErrors(s.send(ctx, shareRequest{op: shareDelete, group: group, epoch: epoch, starts: withoutStart(partitions)}))
 	for i, p := range partitions {
-		if p.Topic == cluster.OffsetsTopicID {
+		if p.Topic == metadata.OffsetsTopicID {
 			errs[i] = nil // a group can subscribe to it, but it has no share partitions
 		}
 	}
@@ -65,7 +65,7 @@ func (s *ShareStates) Alter(
 
 // Describe implements coordinator.ShareStates.
 func (s *ShareStates) Describe(
-	ctx context.Context, group string, decided bool, partitions []cluster.TopicPartition,
+	ctx context.Context, group string, decided bool, partitions []metadata.TopicPartition,
 ) []coordinator.ShareState {
 	op := shareDescribe
 	if decided {
@@ -74,12 +74,16 @@ func (s *ShareStates) Describe(
 	return s.describe(ctx, op, group, partitions)
 }
 
-// Report is Describe with the reasons why records wait. All brokers must have cluster.JobsLevel.
-func (s *ShareStates) Report(ctx context.Context, group string, partitions []cluster.TopicPartition) []coordinator.ShareState {
+// Report is Describe with the reasons why records wait. All brokers must have metadata.JobsLevel.
+func (s *ShareStates) Report(
+	ctx context.Context, group string, partitions []metadata.TopicPartition,
+) []coordinator.ShareState {
 	return s.describe(ctx, shareReport, group, partitions)
 }
 
-func (s *ShareStates) describe(ctx context.Context, op shareOp, group string, partitions []cluster.TopicPartition) []coordinator.ShareState {
+func (s *ShareStates) describe(
+	ctx context.Context, op shareOp, group string, partitions []metadata.TopicPartition,
+) []coordinator.ShareState {
 	states := s.send(ctx, shareRequest{op: op, group: group, starts: withoutStart(partitions)})
 	for i := range states {
 		if errors.Is(states[i].Err, kerr.GroupIDNotFound) {
@@ -89,7 +93,7 @@ func (s *ShareStates) describe(ctx context.Context, op shareOp, group string, pa
 	return states
 }
 
-func withoutStart(partitions []cluster.TopicPartition) []coordinator.ShareStart {
+func withoutStart(partitions []metadata.TopicPartition) []coordinator.ShareStart {
 	starts := make([]coordinator.ShareStart, len(partitions))
 	for i, p := range partitions {
 		starts[i].TopicPartition = p

@@ -18,8 +18,8 @@ import (
 // topic is gone.
 func TestShareStatesOfANodeThatLags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		topic := &cluster.Topic{ID: cluster.TopicID{1}, Partitions: make([]cluster.Partition, 1)}
-		image := cluster.NewImage()
+		topic := &metadata.Topic{ID: metadata.TopicID{1}, Partitions: make([]metadata.Partition, 1)}
+		image := metadata.NewImage()
 		image.Topics[topic.ID] = topic
 		var network peertest.Network
 		answers := []shareAnswer{{{Err: kerr.UnknownTopicOrPartition}}, {{Start: 7}}}
@@ -28,18 +28,21 @@ func TestShareStatesOfANodeThatLags(t *testing.T) {
 			return answer, nil
 		})
 		s := &ShareStates{Config{
-			Peers: network.Node(1), Image: func() *cluster.Image { return image },
-			Leader: func(cluster.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: 2} },
+			Peers: network.Node(1), Image: func() *metadata.Image { return image },
+			Leader: func(metadata.TopicID, int32) raft.Leadership { return raft.Leadership{Leader: 2} },
 		}}
-		if got := s.Describe(t.Context(), "g", false, []cluster.TopicPartition{{Topic: topic.ID}})[0]; got.Err != nil || got.Start != 7 {
+		if got := s.Describe(t.Context(), "g", false,
+			[]metadata.TopicPartition{{Topic: topic.ID}})[0]; got.Err != nil ||
+			got.Start != 7 {
 			t.Errorf("got %+v, want the second answer", got)
 		}
 	})
 }
 
 func TestDeleteSharePartitionsOfTheOffsetsTopic(t *testing.T) {
-	s := &ShareStates{Config{Image: cluster.NewImage}}
-	if err := s.Delete(t.Context(), "g", share.Epoch{}, []cluster.TopicPartition{{Topic: cluster.OffsetsTopicID}})[0]; err != nil {
+	s := &ShareStates{Config{Image: metadata.NewImage}}
+	if err := s.Delete(t.Context(), "g", share.Epoch{},
+		[]metadata.TopicPartition{{Topic: metadata.OffsetsTopicID}})[0]; err != nil {
 		t.Error(err)
 	}
 }

@@ -28,7 +28,8 @@ var _ handler.Transactions = (*Transactions)(nil)
 // AddPartitions implements handler.Transactions. It waits up to retryTimeout for a coordinator that
 // is being elected.
 func (t *Transactions) AddPartitions(
-	ctx context.Context, transactionalID string, producerID int64, epoch int16, partitions []cluster.TopicPartition, verifyOnly bool,
+	ctx context.Context, transactionalID string, producerID int64, epoch int16, partitions []metadata.TopicPartition,
+	verifyOnly bool,
 ) []error {
 	req := coordinator.AddPartitions{
 		TransactionalID: transactionalID, ProducerID: producerID, Epoch: epoch, Partitions: partitions,
@@ -62,7 +63,7 @@ func (t *Transactions) ask(ctx context.Context, req coordinator.AddPartitions) [
 	if shard < 0 {
 		return nil
 	}
-	leader := t.Leader(cluster.CoordinatorTopic, shard).Leader
+	leader := t.Leader(metadata.CoordinatorTopic, shard).Leader
 	if leader == raft.NoNode {
 		return nil
 	}
@@ -108,7 +109,7 @@ func (a *addPartitions) Fields(f *peer.Fields) {
 	peer.Int(f, &a.ProducerID)
 	peer.Int(f, &a.Epoch)
 	peer.Uint(f, &a.Metadata)
-	peer.List(f, &a.Partitions, 16+1, func(p *cluster.TopicPartition) {
+	peer.List(f, &a.Partitions, 16+1, func(p *metadata.TopicPartition) {
 		peer.ID(f, &p.Topic)
 		peer.Int(f, &p.Partition)
 	})

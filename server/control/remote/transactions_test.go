@@ -28,12 +28,13 @@ func (noIDs) Await(context.Context) {}
 // and an election.
 func TestAddPartitionsFindsTheCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		image := &cluster.Image{Version: 8, Topics: map[cluster.TopicID]*cluster.Topic{
-			cluster.CoordinatorTopic: {ID: cluster.CoordinatorTopic, Partitions: make([]cluster.Partition, 4)},
+		image := &metadata.Image{Version: 8, Topics: map[metadata.TopicID]*metadata.Topic{
+			metadata.CoordinatorTopic: {ID: metadata.CoordinatorTopic, Partitions: make([]metadata.Partition, 4)},
 		}}
 		host, err := coordinator.New(coordinator.Config{
-			Node: 1, Group: group.DefaultConfig(), Txn: txn.DefaultConfig(), Image: func() *cluster.Image { return image },
-			ProducerIDs: noIDs{}, CommitTimeout: time.Second, Logger: slog.New(slog.DiscardHandler),
+			Node: 1, Group: group.DefaultConfig(), Txn: txn.DefaultConfig(),
+			Image: func() *metadata.Image { return image }, ProducerIDs: noIDs{}, CommitTimeout: time.Second,
+			Logger:   slog.New(slog.DiscardHandler),
 			Complete: func(context.Context, txn.Completion, func()) {},
 		})
 		if err != nil {
@@ -55,9 +56,9 @@ func TestAddPartitionsFindsTheCoordinator(t *testing.T) {
 			})
 		}
 		tr := &Transactions{coordinator: host, Config: Config{
-			Peers: network.Node(1), Image: func() *cluster.Image { return image },
-			Leader: func(topic cluster.TopicID, _ int32) raft.Leadership {
-				if topic != cluster.CoordinatorTopic {
+			Peers: network.Node(1), Image: func() *metadata.Image { return image },
+			Leader: func(topic metadata.TopicID, _ int32) raft.Leadership {
+				if topic != metadata.CoordinatorTopic {
 					t.Errorf("asks for the leader of %v", topic)
 				}
 				l := leaders[0]
@@ -68,7 +69,7 @@ func TestAddPartitionsFindsTheCoordinator(t *testing.T) {
 			},
 		}}
 		peer.Handle(tr.Peers, transactionsService, tr.serve)
-		errs := tr.AddPartitions(context.Background(), "tx", 5, 3, []cluster.TopicPartition{tp(0), tp(1)}, true)
+		errs := tr.AddPartitions(context.Background(), "tx", 5, 3, []metadata.TopicPartition{tp(0), tp(1)}, true)
 		if len(asked) != 3 || errs[0] != nil || !errors.Is(errs[1], kerr.TransactionAbortable) {
 			t.Errorf("asked %d times: %v", len(asked), errs)
 		}
@@ -77,7 +78,7 @@ func TestAddPartitionsFindsTheCoordinator(t *testing.T) {
 		}
 		leaders = []raft.NodeID{raft.NoNode}
 		began := time.Now()
-		errs = tr.AddPartitions(context.Background(), "tx", 5, 3, []cluster.TopicPartition{tp(0)}, false)
+		errs = tr.AddPartitions(context.Background(), "tx", 5, 3, []metadata.TopicPartition{tp(0)}, false)
 		if !errors.Is(errs[0], kerr.CoordinatorNotAvailable) || time.Since(began) != retryTimeout {
 			t.Errorf("without a coordinator: %v after %v", errs, time.Since(began))
 		}

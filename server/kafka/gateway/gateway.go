@@ -36,11 +36,11 @@ type Config struct {
 	// they must have proved that they belong to the cluster: otherwise anybody who reaches the peer
 	// port could act as a super user.
 	Trusted bool
-	Image   func() *cluster.Image
+	Image   func() *metadata.Image
 	// Leader returns the leader of a partition as far as this broker knows.
-	Leader func(topic cluster.TopicID, partition int32) raft.Leadership
+	Leader func(topic metadata.TopicID, partition int32) raft.Leadership
 	Alive  func(raft.NodeID) bool
-	// Shard returns the partition of cluster.CoordinatorTopic that a group or transactional id
+	// Shard returns the partition of metadata.CoordinatorTopic that a group or transactional id
 	// belongs to; -1 if it is unknown.
 	Shard func(key string) int32
 }

@@ -29,7 +29,7 @@ import (
 type brokers struct {
 	*testing.T
 	network peertest.Network
-	image   *cluster.Image
+	image   *metadata.Image
 	client  *Client
 
 	mu      sync.Mutex
@@ -41,23 +41,26 @@ type brokers struct {
 }
 
 var (
-	topicID = cluster.TopicID{7}
+	topicID = metadata.TopicID{7}
 	caller  = access.Caller{Principal: acl.User("alice"), Host: "/10.0.0.1", Listener: "WEB", ClientID: "web", Token: true}
 )
 
 func newBrokers(t *testing.T) *brokers {
 	b := &brokers{
-		T: t, image: cluster.NewImage(), leaders: map[int32]raft.NodeID{0: 1, 1: 2, 2: 3}, truth: map[int32]raft.NodeID{},
-		dead: map[raft.NodeID]bool{},
+		T: t, image: metadata.NewImage(), leaders: map[int32]raft.NodeID{0: 1, 1: 2, 2: 3},
+		truth: map[int32]raft.NodeID{}, dead: map[raft.NodeID]bool{},
 	}
-	topic := &cluster.Topic{ID: topicID, Name: "t", Partitions: make([]cluster.Partition, 3)}
-	shards := &cluster.Topic{ID: cluster.CoordinatorTopic, Name: cluster.OffsetsTopic, Partitions: make([]cluster.Partition, 3)}
-	b.image.Topics[topicID], b.image.TopicsByName["t"], b.image.Topics[cluster.CoordinatorTopic] = topic, topic, shards
+	topic := &metadata.Topic{ID: topicID, Name: "t", Partitions: make([]metadata.Partition, 3)}
+	shards := &metadata.Topic{
+		ID: metadata.CoordinatorTopic, Name: metadata.OffsetsTopic, Partitions: make([]metadata.Partition, 3),
+	}
+	b.image.Topics[topicID], b.image.TopicsByName["t"], b.image.Topics[metadata.CoordinatorTopic] = topic, topic, shards
 	for node := raft.NodeID(1); node <= 3; node++ {
-		b.image.Brokers[node] = cluster.Broker{ID: node}
+		b.image.Brokers[node] = metadata.Broker{ID: node}
 		g := New(Config{
-			Node: node, Trusted: true, Local: &local{b, node}, Peers: b.network.Node(node), Image: func() *cluster.Image { return b.image },
-			Leader: b.leader, Alive: b.alive, Shard: func(key string) int32 { return int32(key[0] - '0') },
+			Node: node, Trusted: true, Local: &local{b, node}, Peers: b.network.Node(node),
+			Image: func() *metadata.Image { return b.image }, Leader: b.leader, Alive: b.alive,
+			Shard: func(key string) int32 { return int32(key[0] - '0') },
 		})
 		if node == 1 {
 			b.client = g.Client(caller)
@@ -72,7 +75,7 @@ func newBrokers(t *testing.T) *brokers {
 	return b
 }
 
-func (b *brokers) leader(_ cluster.TopicID, p int32) raft.Leadership {
+func (b *brokers) leader(_ metadata.TopicID, p int32) raft.Leadership {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return raft.Leadership{Leader: b.leaders[p]}

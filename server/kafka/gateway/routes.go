@@ -94,7 +94,7 @@ func (g *Gateway) coordinator(key string) raft.NodeID {
 	if shard < 0 {
 		return raft.NoNode
 	}
-	return g.config.Leader(cluster.CoordinatorTopic, shard).Leader
+	return g.config.Leader(metadata.CoordinatorTopic, shard).Leader
 }
 
 // leader returns the leader of a partition. This broker answers requests for partitions that do not

@@ -158,12 +158,12 @@ func (c *Client) askEverybody(ctx context.Context, req kmsg.Request) (joined kms
 // leaderless says whether a coordinator shard has no leader now, so that its groups would be
 // missing in a list.
 func (c *Client) leaderless() bool {
-	shards := c.gateway.config.Image().Topics[cluster.CoordinatorTopic]
+	shards := c.gateway.config.Image().Topics[metadata.CoordinatorTopic]
 	if shards == nil {
 		return false
 	}
 	for i := range shards.Partitions {
-		l := c.gateway.config.Leader(cluster.CoordinatorTopic, int32(i)).Leader
+		l := c.gateway.config.Leader(metadata.CoordinatorTopic, int32(i)).Leader
 		if l == raft.NoNode || !c.gateway.config.Alive(l) {
 			return true
 		}

@@ -49,7 +49,7 @@ func (b *Broker) offsetCommit(ctx context.Context, r *Request) Reply {
 }
 
 // visit describes the sender of a request as a worker.
-func (r *Request) visit(group, member string, topic cluster.TopicID) history.Visit {
+func (r *Request) visit(group, member string, topic metadata.TopicID) history.Visit {
 	return history.Visit{
 		Group: group, Member: member, Topic: topic,
 		Client: r.Client.ID, Host: r.Client.Host, User: bounds.Caller(r.Caller.Principal),
@@ -68,7 +68,7 @@ func (f *shareFetching) noteWorker() {
 		return
 	}
 	f.acks.noteWorker(f.request)
-	var last cluster.TopicID
+	var last metadata.TopicID
 	for i := range f.results {
 		r := &f.results[i]
 		if r.replica != nil && r.topicID != last {
@@ -115,8 +115,8 @@ func (d *Dispatcher) Workers(groups map[string]bool) (all []history.Visit) {
 	return all
 }
 
-func (s *shareSession) appendVisits(all []history.Visit, image *cluster.Image) []history.Visit {
-	var last *cluster.Topic
+func (s *shareSession) appendVisits(all []history.Visit, image *metadata.Image) []history.Visit {
+	var last *metadata.Topic
 	for _, p := range s.order {
 		t := image.TopicByClientID(p.Topic)
 		if t != nil && t != last && p.lastError != kerr.TopicAuthorizationFailed.Code {

@@ -22,9 +22,9 @@ type guide interface {
 }
 
 // imageFor returns the metadata with the addresses for the client of a request.
-func (b *Broker) imageFor(r *Request) *cluster.Image { return b.imageFrom(r.origin()) }
+func (b *Broker) imageFor(r *Request) *metadata.Image { return b.imageFrom(r.origin()) }
 
-func (b *Broker) imageFrom(o origin) *cluster.Image {
+func (b *Broker) imageFrom(o origin) *metadata.Image {
 	img := b.Metadata.Image().ForListener(o.listener)
 	g, guides := b.Metadata.(guide)
 	if !guides {

@@ -116,7 +116,7 @@ func TestAdminPassesTheControllersAnswerOn(t *testing.T) {
 func TestDescribeConfigs(t *testing.T) {
 	w := newWorld(t)
 	c := config.Default()
-	w.broker.Configs = cluster.NewResolver(&c)
+	w.broker.Configs = metadata.NewResolver(&c)
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Version = 4
 	req.Resources = []kmsg.DescribeConfigsRequestResource{

@@ -41,11 +41,11 @@ func TestFindCoordinator(t *testing.T) {
 				t.Errorf("v%d, share: %d, node %d", version, code, node)
 			}
 		}
-		w.leaders[replicaKey{cluster.CoordinatorTopic, 7}] = raft.Leadership{Leader: raft.NoNode}
+		w.leaders[replicaKey{metadata.CoordinatorTopic, 7}] = raft.Leadership{Leader: raft.NoNode}
 		if code, node, _ := find(groupCoordinator); code != kerr.CoordinatorNotAvailable.Code || node != -1 {
 			t.Errorf("v%d, no leader: %d, node %d", version, code, node)
 		}
-		w.leaders[replicaKey{cluster.CoordinatorTopic, 7}] = raft.Leadership{Leader: 3}
+		w.leaders[replicaKey{metadata.CoordinatorTopic, 7}] = raft.Leadership{Leader: 3}
 		if code, _, _ := find(groupCoordinator); code != kerr.CoordinatorNotAvailable.Code {
 			t.Errorf("v%d, dead leader: %d", version, code)
 		}

@@ -59,8 +59,8 @@ func (b *Broker) checkTarget(req *kmsg.ApiVersionsRequest) *kerr.Error {
 // addFeatures adds the supported and the finalized features (KIP-584). Up to version 3 a supported
 // feature with a minimum level of 0 is left out, because Java clients of that time fail on it
 // (KAFKA-17011).
-func addFeatures(resp *kmsg.ApiVersionsResponse, img *cluster.Image) {
-	for _, f := range cluster.SupportedFeatures() {
+func addFeatures(resp *kmsg.ApiVersionsResponse, img *metadata.Image) {
+	for _, f := range metadata.SupportedFeatures() {
 		if f.Min > 0 || resp.Version >= 4 {
 			s := kmsg.NewApiVersionsResponseSupportedFeature()
 			s.Name, s.MinVersion, s.MaxVersion = f.Name, f.Min, f.Max

@@ -42,20 +42,20 @@ func (b *Broker) charge(r *Request, reply *Reply) {
 func quotaName(k quota.Kind) string {
 	switch k {
 	case quota.Produce:
-		return cluster.QuotaProduceRate
+		return metadata.QuotaProduceRate
 	case quota.Fetch:
-		return cluster.QuotaFetchRate
+		return metadata.QuotaFetchRate
 	case quota.Request:
-		return cluster.QuotaRequestTime
+		return metadata.QuotaRequestTime
 	case quota.Mutation:
-		return cluster.QuotaMutationRate
+		return metadata.QuotaMutationRate
 	}
-	return cluster.QuotaConnectionRate
+	return metadata.QuotaConnectionRate
 }
 
 // clientQuota returns the quota that applies to a client; ok is false if it has none. The rate of
 // quota.Request is in nanoseconds per second: request_percentage is a percentage of one processor.
-func (b *Broker) clientQuota(img *cluster.Image, kind quota.Kind, r *Request) (key quota.Key, rate float64, ok bool) {
+func (b *Broker) clientQuota(img *metadata.Image, kind quota.Kind, r *Request) (key quota.Key, rate float64, ok bool) {
 	if r.Caller.IsRegistry() { // it works for all users, so a default quota would let one stop the others
 		return key, 0, false
 	}
@@ -67,7 +67,7 @@ func (b *Broker) clientQuota(img *cluster.Image, kind quota.Kind, r *Request) (k
 }
 
 // useQuota charges n to a client's quota and returns how long the client must pause.
-func (b *Broker) useQuota(img *cluster.Image, kind quota.Kind, r *Request, n float64) time.Duration {
+func (b *Broker) useQuota(img *metadata.Image, kind quota.Kind, r *Request, n float64) time.Duration {
 	if len(img.Quotas) == 0 {
 		return 0
 	}
@@ -83,7 +83,7 @@ func (b *Broker) useQuota(img *cluster.Image, kind quota.Kind, r *Request, n flo
 const maxTimeThrottle = time.Second
 
 // useRequestTime charges the time for which r kept this broker busy to its client's quota.
-func (b *Broker) useRequestTime(img *cluster.Image, r *Request) time.Duration {
+func (b *Broker) useRequestTime(img *metadata.Image, r *Request) time.Duration {
 	r.work.pause()
 	return min(b.useQuota(img, quota.Request, r, float64(r.work.total)), maxTimeThrottle)
 }

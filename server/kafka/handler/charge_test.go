@@ -14,7 +14,7 @@ import (
 
 // limit sets a quota for the client id of the test's client.
 func (w *world) limit(key string, rate float64) {
-	e := cluster.QuotaEntity{ClientID: cluster.QuotaName{Match: cluster.QuotaNamed, Name: "test"}}
+	e := metadata.QuotaEntity{ClientID: metadata.QuotaName{Match: metadata.QuotaNamed, Name: "test"}}
 	if w.image.Quotas[e] == nil {
 		w.image.Quotas[e] = map[string]float64{}
 	}
@@ -55,7 +55,7 @@ func TestProduceQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		size := float64(len(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, smallProduce(-1), 1)) - 4)
-		w.limit(cluster.QuotaProduceRate, size) // one request per second, and ten at once
+		w.limit(metadata.QuotaProduceRate, size) // one request per second, and ten at once
 		for i := range 10 {
 			resp, wait := w.answerWith(smallProduce(-1))
 			if ms := resp.(*kmsg.ProduceResponse).ThrottleMillis; ms != 0 || wait != 0 {
@@ -84,7 +84,7 @@ func TestFetchQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		batch := records(10)
-		w.limit(cluster.QuotaFetchRate, float64(len(batch))) // one batch per second
+		w.limit(metadata.QuotaFetchRate, float64(len(batch))) // one batch per second
 		for range 12 {
 			w.replica(idT, 0).commit(records(10))
 		}
@@ -128,7 +128,7 @@ func TestFetchQuotaAndSessions(t *testing.T) {
 		if session.SessionID == noSession {
 			t.Fatal("no session")
 		}
-		w.limit(cluster.QuotaFetchRate, 1)
+		w.limit(metadata.QuotaFetchRate, 1)
 		overdraw := fetchFrom(12, t0)
 		w.answerWith(overdraw)
 		if r := open(); r.SessionID != noSession || len(w.broker.fetchSessionCache.sessions) != 1 || r.ThrottleMillis == 0 {
@@ -153,7 +153,7 @@ func TestFetchQuotaAndSessions(t *testing.T) {
 func TestRequestQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.limit(cluster.QuotaRequestTime, 1e-9)
+		w.limit(metadata.QuotaRequestTime, 1e-9)
 		w.control = func(req kmsg.Request) (kmsg.Response, error) {
 			time.Sleep(30 * time.Second)
 			return req.ResponseKind(), nil
@@ -192,7 +192,7 @@ func TestRequestQuota(t *testing.T) {
 func TestMutationQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.limit(cluster.QuotaMutationRate, 1)
+		w.limit(metadata.QuotaMutationRate, 1)
 		failing := int16(0)
 		w.control = func(req kmsg.Request) (kmsg.Response, error) {
 			switch req := req.(type) {
@@ -271,8 +271,8 @@ func TestMutationQuota(t *testing.T) {
 func TestConnectionQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		e := cluster.QuotaEntity{IP: cluster.QuotaName{Match: cluster.QuotaNamed, Name: "10.0.0.1"}}
-		w.image.Quotas[e] = map[string]float64{cluster.QuotaConnectionRate: 2}
+		e := metadata.QuotaEntity{IP: metadata.QuotaName{Match: metadata.QuotaNamed, Name: "10.0.0.1"}}
+		w.image.Quotas[e] = map[string]float64{metadata.QuotaConnectionRate: 2}
 		allowed := 0
 		for range 100 {
 			if w.dispatcher.Connect("10.0.0.1") == 0 {

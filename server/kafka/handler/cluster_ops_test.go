@@ -17,8 +17,8 @@ import (
 
 // placeShards gives all coordinator shards a leader.
 func (w *world) placeShards() {
-	for i := range w.image.Topics[cluster.CoordinatorTopic].Partitions {
-		w.leaders[replicaKey{cluster.CoordinatorTopic, int32(i)}] = raft.Leadership{Leader: 2, Epoch: 4}
+	for i := range w.image.Topics[metadata.CoordinatorTopic].Partitions {
+		w.leaders[replicaKey{metadata.CoordinatorTopic, int32(i)}] = raft.Leadership{Leader: 2, Epoch: 4}
 	}
 }
 
@@ -83,7 +83,7 @@ func TestElectAll(t *testing.T) {
 	w := newWorld(t)
 	w.placeShards()
 	w.leaders[replicaKey{idT, 1}] = raft.Leadership{Leader: 2, Epoch: 5}
-	w.leaders[replicaKey{cluster.CoordinatorTopic, 3}] = raft.Leadership{Leader: 1, Epoch: 4}
+	w.leaders[replicaKey{metadata.CoordinatorTopic, 3}] = raft.Leadership{Leader: 1, Epoch: 4}
 	resp := ask[*kmsg.ElectLeadersResponse](w, election(2, 0, ""))
 	got := map[string]int16{}
 	for _, topic := range resp.Topics {
@@ -107,8 +107,8 @@ func TestElectAll(t *testing.T) {
 // of a reassignment that was cancelled.
 func (w *world) moving() {
 	w.dead[3] = false
-	w.image.Brokers[4] = cluster.Broker{ID: 4, Host: "b4", Port: 9094}
-	w.image.Topics[idT].Partitions[0] = cluster.Partition{
+	w.image.Brokers[4] = metadata.Broker{ID: 4, Host: "b4", Port: 9094}
+	w.image.Topics[idT].Partitions[0] = metadata.Partition{
 		Replicas: []raft.NodeID{1, 3, 2, 4}, Adding: []raft.NodeID{3, 4}, Removing: []raft.NodeID{2, 4}, Epoch: 2,
 	}
 }
@@ -117,7 +117,7 @@ func TestListPartitionReassignments(t *testing.T) {
 	w := newWorld(t)
 	w.placeShards()
 	w.moving()
-	w.image.Topics[cluster.CoordinatorTopic].Partitions[5] = cluster.Partition{
+	w.image.Topics[metadata.CoordinatorTopic].Partitions[5] = metadata.Partition{
 		Replicas: []raft.NodeID{3, 2, 1}, Adding: []raft.NodeID{3}, Removing: []raft.NodeID{1}, Epoch: 1,
 	}
 	for _, c := range []struct {
@@ -181,16 +181,19 @@ func TestShardsByName(t *testing.T) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version = 12
 	rt := kmsg.NewMetadataRequestTopic()
-	rt.Topic = kmsg.StringPtr(cluster.OffsetsTopic)
+	rt.Topic = kmsg.StringPtr(metadata.OffsetsTopic)
 	req.Topics = append(req.Topics, rt)
 	topic := ask[*kmsg.MetadataResponse](w, req).Topics[0]
-	if topic.ErrorCode != 0 || !topic.IsInternal || *topic.Topic != cluster.OffsetsTopic || len(topic.Partitions) != 16 ||
-		topic.TopicID != cluster.OffsetsTopicID || topic.Partitions[3].Leader != 2 {
+	if topic.ErrorCode != 0 || !topic.IsInternal || *topic.Topic != metadata.OffsetsTopic ||
+		len(topic.Partitions) != 16 ||
+		topic.TopicID != metadata.OffsetsTopicID ||
+		topic.Partitions[3].Leader != 2 {
 		t.Errorf("%+v", topic)
 	}
 	req.Topics = nil
 	for _, topic := range ask[*kmsg.MetadataResponse](w, req).Topics {
-		if internal := *topic.Topic == cluster.OffsetsTopic; topic.IsInternal != internal || (topic.TopicID == cluster.OffsetsTopicID) != internal {
+		if internal := *topic.Topic == metadata.OffsetsTopic; topic.IsInternal != internal ||
+			(topic.TopicID == metadata.OffsetsTopicID) != internal {
 			t.Errorf("among all topics: %+v", topic)
 		}
 	}

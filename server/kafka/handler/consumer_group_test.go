@@ -12,7 +12,7 @@ import (
 
 func TestConsumerGroupNeedsItsFeature(t *testing.T) {
 	w := newWorld(t)
-	w.image.Features = map[string]int16{cluster.FeatureGroup: 0}
+	w.image.Features = map[string]int16{metadata.FeatureGroup: 0}
 	describe := kmsg.NewPtrConsumerGroupDescribeRequest()
 	describe.Groups = []string{"g"}
 	for _, version := range []int16{0, 1} {
@@ -25,7 +25,7 @@ func TestConsumerGroupNeedsItsFeature(t *testing.T) {
 			t.Errorf("v%d: %+v", version, r)
 		}
 	}
-	w.image.Features[cluster.FeatureGroup] = 1
+	w.image.Features[metadata.FeatureGroup] = 1
 	if r := ask[*kmsg.ConsumerGroupHeartbeatResponse](w, kmsg.NewPtrConsumerGroupHeartbeatRequest()); r.ErrorCode != 0 {
 		t.Errorf("%+v", r)
 	}
@@ -33,12 +33,12 @@ func TestConsumerGroupNeedsItsFeature(t *testing.T) {
 
 // askedTransactions records the requests that it gets.
 type askedTransactions struct {
-	partitions []cluster.TopicPartition
+	partitions []metadata.TopicPartition
 	verifyOnly bool
 }
 
 func (a *askedTransactions) AddPartitions(
-	_ context.Context, _ string, _ int64, _ int16, partitions []cluster.TopicPartition, verifyOnly bool,
+	_ context.Context, _ string, _ int64, _ int16, partitions []metadata.TopicPartition, verifyOnly bool,
 ) []error {
 	a.partitions, a.verifyOnly = partitions, verifyOnly
 	return []error{kerr.ConcurrentTransactions}
@@ -60,7 +60,7 @@ func TestTxnOffsetCommitVerifies(t *testing.T) {
 		if r.Topics[0].Partitions[0].ErrorCode != kerr.ConcurrentTransactions.Code {
 			t.Errorf("v%d: %+v", version, r)
 		}
-		want := cluster.TopicPartition{Topic: cluster.CoordinatorTopic, Partition: 7}
+		want := metadata.TopicPartition{Topic: metadata.CoordinatorTopic, Partition: 7}
 		if len(asked.partitions) != 1 || asked.partitions[0] != want || asked.verifyOnly != (version < 5) {
 			t.Errorf("v%d: asked %+v", version, asked)
 		}

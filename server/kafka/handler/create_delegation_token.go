@@ -36,7 +36,7 @@ func (b *Broker) createWithinLogin(
 	ctx context.Context, r *Request, req *kmsg.CreateDelegationTokenRequest,
 ) (*kmsg.CreateDelegationTokenResponse, error) {
 	me := r.Caller.Principal
-	forOther := protocol.HasTag(&req.UnknownTags, protocol.TagAccessKey) && cluster.TokenOwner(req, me) != me
+	forOther := protocol.HasTag(&req.UnknownTags, protocol.TagAccessKey) && metadata.TokenOwner(req, me) != me
 	if r.login.credentialEnd.IsZero() || forOther {
 		return controlTokens[*kmsg.CreateDelegationTokenResponse](ctx, b, r.Caller, req)
 	}
@@ -63,7 +63,7 @@ func (b *Broker) createDelegationToken(ctx context.Context, r *Request, req *kms
 	}
 	resp = newResponse[*kmsg.CreateDelegationTokenResponse](req)
 	resp.ErrorCode, _ = controlError(err)
-	owner, requester := cluster.TokenOwner(req, r.Caller.Principal), r.Caller.Principal
+	owner, requester := metadata.TokenOwner(req, r.Caller.Principal), r.Caller.Principal
 	resp.PrincipalType, resp.PrincipalName = owner.Type, owner.Name
 	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName = requester.Type, requester.Name
 	resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = -1, -1, -1

@@ -11,7 +11,7 @@ import (
 // topic does not visit all groups. The zero value is ready. Safe for concurrent use.
 type deadLetterIndex struct {
 	mu     sync.Mutex          // guards the fields below
-	image  *cluster.Image      // that they describe
+	image  *metadata.Image      // that they describe
 	topics map[string][]string // by group
 	groups map[string][]string // by topic, sorted
 	// routed has the groups with a dead-letter exchange. Other names than their own decide on their topics.
@@ -20,7 +20,7 @@ type deadLetterIndex struct {
 
 // senders returns the first n groups that send their dead letters to a topic, and that wanted accepts.
 func (x *deadLetterIndex) senders(
-	r *cluster.Resolver, img *cluster.Image, topic string, n int, wanted func(group string) bool,
+	r *metadata.Resolver, img *metadata.Image, topic string, n int, wanted func(group string) bool,
 ) (found []string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -37,15 +37,15 @@ func (x *deadLetterIndex) senders(
 }
 
 // update makes the index describe img, and returns how many groups it has looked at.
-func (x *deadLetterIndex) update(r *cluster.Resolver, img *cluster.Image) (looked int) {
+func (x *deadLetterIndex) update(r *metadata.Resolver, img *metadata.Image) (looked int) {
 	if x.image == nil {
-		x.image, x.routed = cluster.NewImage(), map[string]struct{}{}
+		x.image, x.routed = metadata.NewImage(), map[string]struct{}{}
 		x.topics, x.groups = map[string][]string{}, map[string][]string{}
 	}
 	if x.image == img {
 		return 0
 	}
-	names, _ := cluster.ChangedNames(x.image, img)
+	names, _ := metadata.ChangedNames(x.image, img)
 	for group := range x.routed {
 		names = append(names, group)
 	}

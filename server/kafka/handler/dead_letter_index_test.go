@@ -14,17 +14,17 @@ import (
 // The index follows short and long steps, in both directions.
 func TestDeadLetterIndexEqualsAFullSearch(t *testing.T) {
 	for _, groups := range []int{5, 200} {
-		random, r := rand.New(rand.NewPCG(1, 2)), cluster.NewResolver(new(config.Default()))
-		images := []*cluster.Image{cluster.NewImage()}
+		random, r := rand.New(rand.NewPCG(1, 2)), metadata.NewResolver(new(config.Default()))
+		images := []*metadata.Image{metadata.NewImage()}
 		for version := range 700 {
-			change := cluster.ConfigChanged{
-				Scope: cluster.ScopeGroup, Group: fmt.Sprint("g", random.IntN(groups)),
-				Key: cluster.ConfigDeadLetterTopic,
+			change := metadata.ConfigChanged{
+				Scope: metadata.ScopeGroup, Group: fmt.Sprint("g", random.IntN(groups)),
+				Key: metadata.ConfigDeadLetterTopic,
 			}
 			if n := random.IntN(4); n > 0 {
 				change.Value = new(fmt.Sprint("dead", n))
 			}
-			images = append(images, images[version].Apply(uint64(version+1), []cluster.Record{change}))
+			images = append(images, images[version].Apply(uint64(version+1), []metadata.Record{change}))
 		}
 		var x deadLetterIndex
 		for _, at := range []int{1, 2, 50, 49, 600, 699} {

@@ -28,17 +28,17 @@ func (b *Broker) deleteTopics(ctx context.Context, r *Request, req *kmsg.DeleteT
 	limited := *req
 	limited.TopicNames, limited.Topics = nil, nil
 	var refused []kmsg.DeleteTopicsResponseTopic
-	refuse := func(name *string, id cluster.TopicID) {
+	refuse := func(name *string, id metadata.TopicID) {
 		t := kmsg.NewDeleteTopicsResponseTopic()
 		t.Topic, t.TopicID = name, id
 		t.ErrorCode, t.ErrorMessage = overQuota()
 		refused = append(refused, t)
 	}
 	for i, name := range req.TopicNames {
-		if m.admit(deletedPartitions(img, &name, cluster.TopicID{})) {
+		if m.admit(deletedPartitions(img, &name, metadata.TopicID{})) {
 			limited.TopicNames = append(limited.TopicNames, name)
 		} else {
-			refuse(&req.TopicNames[i], cluster.TopicID{})
+			refuse(&req.TopicNames[i], metadata.TopicID{})
 		}
 	}
 	for _, t := range req.Topics {
@@ -94,7 +94,7 @@ func (b *Broker) admitDeletedGroup(r *Request, topic, group string, own bool) er
 }
 
 // deletedPartitions returns the number of partitions of a topic, by name or id.
-func deletedPartitions(img *cluster.Image, name *string, id cluster.TopicID) int {
+func deletedPartitions(img *metadata.Image, name *string, id metadata.TopicID) int {
 	t := img.TopicByClientID(id)
 	if name != nil {
 		t = img.TopicsByName[*name]

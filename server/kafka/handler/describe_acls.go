@@ -12,7 +12,7 @@ import (
 // describeACLs answers DescribeAcls.
 func (b *Broker) describeACLs(_ context.Context, _ *Request, req *kmsg.DescribeACLsRequest) kmsg.Response {
 	if b.authorizes() {
-		return cluster.DescribeACLs(b.Metadata.Image(), req)
+		return metadata.DescribeACLs(b.Metadata.Image(), req)
 	}
 	resp := newResponse[*kmsg.DescribeACLsResponse](req)
 	resp.ErrorCode = kerr.SecurityDisabled.Code

@@ -10,5 +10,5 @@ import (
 
 // describeClientQuotas answers DescribeClientQuotas from this node's image.
 func (b *Broker) describeClientQuotas(_ context.Context, _ *Request, req *kmsg.DescribeClientQuotasRequest) kmsg.Response {
-	return cluster.DescribeClientQuotas(b.Metadata.Image(), req)
+	return metadata.DescribeClientQuotas(b.Metadata.Image(), req)
 }

@@ -13,10 +13,10 @@ import (
 // caller may not see. A caller gets no secret that can outlast its own token or certificate.
 func (b *Broker) describeDelegationToken(_ context.Context, r *Request, req *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
 	if mayHaveTokens(r.Caller) {
-		resp := cluster.DescribeTokens(b.Metadata.Image(), req)
+		resp := metadata.DescribeTokens(b.Metadata.Image(), req)
 		for i := range resp.TokenDetails {
 			t, end := &resp.TokenDetails[i], r.login.credentialEnd
-			if !end.IsZero() && t.MaxTimestamp > end.UnixMilli() && t.MaxTimestamp != cluster.Never {
+			if !end.IsZero() && t.MaxTimestamp > end.UnixMilli() && t.MaxTimestamp != metadata.Never {
 				t.HMAC = []byte{}
 			}
 		}

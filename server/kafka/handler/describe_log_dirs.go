@@ -55,7 +55,7 @@ func (b *Broker) describeLogDirs(_ context.Context, _ *Request, req *kmsg.Descri
 }
 
 // addTotalSizes adds TagTotalSize to the partitions of topics, which are in img.
-func (b *Broker) addTotalSizes(img *cluster.Image, topics []kmsg.DescribeLogDirsResponseDirTopic) {
+func (b *Broker) addTotalSizes(img *metadata.Image, topics []kmsg.DescribeLogDirsResponseDirTopic) {
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
@@ -68,7 +68,7 @@ func (b *Broker) addTotalSizes(img *cluster.Image, topics []kmsg.DescribeLogDirs
 
 // appendSizes adds the partitions of t that have a replica on this broker.
 func (b *Broker) appendSizes(
-	topics []kmsg.DescribeLogDirsResponseDirTopic, t *cluster.Topic, partitions []int32,
+	topics []kmsg.DescribeLogDirsResponseDirTopic, t *metadata.Topic, partitions []int32,
 ) []kmsg.DescribeLogDirsResponseDirTopic {
 	st := kmsg.NewDescribeLogDirsResponseDirTopic()
 	st.Topic = t.Name

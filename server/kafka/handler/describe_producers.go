@@ -34,12 +34,14 @@ func (b *Broker) describeProducers(_ context.Context, _ *Request, req *kmsg.Desc
 	return resp
 }
 
-func (b *Broker) describeProducersOf(img *cluster.Image, topic string, p int32) kmsg.DescribeProducersResponseTopicPartition {
+func (b *Broker) describeProducersOf(
+	img *metadata.Image, topic string, p int32,
+) kmsg.DescribeProducersResponseTopicPartition {
 	sp := kmsg.NewDescribeProducersResponseTopicPartition()
 	sp.Partition = p
 	sp.ActiveProducers = []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{}
 	replica, err := b.namedReplica(img, topic, p)
-	if bad := cluster.ValidateTopicName(topic); bad != nil {
+	if bad := metadata.ValidateTopicName(topic); bad != nil {
 		err = bad
 	}
 	if err != nil {

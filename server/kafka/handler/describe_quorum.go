@@ -42,7 +42,7 @@ func (b *Broker) describeQuorum(ctx context.Context, _ *Request, req *kmsg.Descr
 		resp.Nodes = append(resp.Nodes, quorumNode(img, m.Node))
 	}
 	t := kmsg.NewDescribeQuorumResponseTopic()
-	t.Topic, t.Partitions = cluster.MetadataTopic, []kmsg.DescribeQuorumResponseTopicPartition{p}
+	t.Topic, t.Partitions = metadata.MetadataTopic, []kmsg.DescribeQuorumResponseTopicPartition{p}
 	resp.Topics = append(resp.Topics, t)
 	return resp
 }
@@ -50,7 +50,7 @@ func (b *Broker) describeQuorum(ctx context.Context, _ *Request, req *kmsg.Descr
 // asksForQuorum says whether a request names exactly the partition of the metadata, the only one
 // that can be described.
 func asksForQuorum(req *kmsg.DescribeQuorumRequest) bool {
-	return len(req.Topics) == 1 && req.Topics[0].Topic == cluster.MetadataTopic &&
+	return len(req.Topics) == 1 && req.Topics[0].Topic == metadata.MetadataTopic &&
 		len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
 }
 
@@ -73,7 +73,7 @@ func refusedQuorum(req *kmsg.DescribeQuorumRequest, err *kerr.Error) []kmsg.Desc
 }
 
 // quorumNode returns the address at which other nodes reach a voter.
-func quorumNode(img *cluster.Image, id raft.NodeID) kmsg.DescribeQuorumResponseNode {
+func quorumNode(img *metadata.Image, id raft.NodeID) kmsg.DescribeQuorumResponseNode {
 	node := kmsg.NewDescribeQuorumResponseNode()
 	node.NodeID = int32(id)
 	node.Listeners = []kmsg.DescribeQuorumResponseNodeListener{}
@@ -83,7 +83,7 @@ func quorumNode(img *cluster.Image, id raft.NodeID) kmsg.DescribeQuorumResponseN
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err == nil {
 		l := kmsg.NewDescribeQuorumResponseNodeListener()
-		l.Name, l.Host, l.Port = cluster.PeerListener, host, uint16(n)
+		l.Name, l.Host, l.Port = metadata.PeerListener, host, uint16(n)
 		node.Listeners = append(node.Listeners, l)
 	}
 	return node

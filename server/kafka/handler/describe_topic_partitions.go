@@ -62,7 +62,7 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *Request, req *kms
 
 // describedNames returns the requested topic names, sorted and without duplicates. A request
 // without names is for all topics that the caller may describe.
-func describedNames(img *cluster.Image, req *kmsg.DescribeTopicPartitionsRequest, rights *access.Rights) []string {
+func describedNames(img *metadata.Image, req *kmsg.DescribeTopicPartitionsRequest, rights *access.Rights) []string {
 	var names []string
 	for _, t := range req.Topics {
 		names = append(names, t.Topic)
@@ -93,7 +93,7 @@ func cursor(topic string, partition int32) *kmsg.DescribeTopicPartitionsResponse
 }
 
 func missing(name string) *kerr.Error {
-	if cluster.ValidateTopicName(name) != nil {
+	if metadata.ValidateTopicName(name) != nil {
 		return kerr.InvalidTopicException
 	}
 	return kerr.UnknownTopicOrPartition
@@ -109,7 +109,7 @@ func noTopic(name string, err *kerr.Error, operations int32) kmsg.DescribeTopicP
 // describedTopic describes at most `most` partitions of a topic, beginning with first. end is the
 // number of the next partition.
 func (b *Broker) describedTopic(
-	img *cluster.Image, t *cluster.Topic, first int32, most int,
+	img *metadata.Image, t *metadata.Topic, first int32, most int,
 ) (answer kmsg.DescribeTopicPartitionsResponseTopic, end int32) {
 	answer = kmsg.NewDescribeTopicPartitionsResponseTopic()
 	answer.Topic, answer.TopicID, answer.IsInternal = &t.Name, t.ClientID(), t.Protected()

@@ -10,5 +10,5 @@ import (
 
 // describeUserSCRAMCredentials answers DescribeUserScramCredentials.
 func (b *Broker) describeUserSCRAMCredentials(_ context.Context, _ *Request, req *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
-	return cluster.DescribeSCRAM(b.Metadata.Image(), req)
+	return metadata.DescribeSCRAM(b.Metadata.Image(), req)
 }

@@ -54,7 +54,7 @@ type electionKey struct {
 }
 
 // allPartitions returns all partitions of all topics, including the coordinator shards.
-func allPartitions(img *cluster.Image) []kmsg.ElectLeadersRequestTopic {
+func allPartitions(img *metadata.Image) []kmsg.ElectLeadersRequestTopic {
 	var all []kmsg.ElectLeadersRequestTopic
 	for _, t := range img.SortedTopics() {
 		rt := kmsg.NewElectLeadersRequestTopic()
@@ -65,9 +65,11 @@ func allPartitions(img *cluster.Image) []kmsg.ElectLeadersRequestTopic {
 }
 
 // elect holds the elections and returns the outcome for each partition.
-func (b *Broker) elect(ctx context.Context, img *cluster.Image, kind int8, wanted []kmsg.ElectLeadersRequestTopic) map[electionKey]error {
+func (b *Broker) elect(
+	ctx context.Context, img *metadata.Image, kind int8, wanted []kmsg.ElectLeadersRequestTopic,
+) map[electionKey]error {
 	outcomes := map[electionKey]error{}
-	var due []cluster.TopicPartition
+	var due []metadata.TopicPartition
 	var keys []electionKey
 	for _, rt := range wanted {
 		t := img.TopicsByName[rt.Topic]
@@ -85,7 +87,7 @@ func (b *Broker) elect(ctx context.Context, img *cluster.Image, kind int8, wante
 				outcomes[key] = b.electionNeeded(t, number, kind)
 			}
 			if outcomes[key] == nil {
-				due, keys = append(due, cluster.TopicPartition{Topic: t.ID, Partition: number}), append(keys, key)
+				due, keys = append(due, metadata.TopicPartition{Topic: t.ID, Partition: number}), append(keys, key)
 			}
 		}
 	}
@@ -99,7 +101,7 @@ func (b *Broker) elect(ctx context.Context, img *cluster.Image, kind int8, wante
 
 // electionNeeded returns nil if an election should be held for a partition, else the error that
 // says why not.
-func (b *Broker) electionNeeded(t *cluster.Topic, number int32, kind int8) error {
+func (b *Broker) electionNeeded(t *metadata.Topic, number int32, kind int8) error {
 	leader := b.Metadata.Leader(t.ID, number).Leader
 	led := leader != raft.NoNode && b.Metadata.Alive(leader)
 	preferred := t.Partitions[number].Replicas[0]

@@ -76,7 +76,7 @@ func (f *fakeOffsetsTopic) change(record []byte) error {
 type world struct {
 	t          testing.TB
 	broker     *Broker
-	image      *cluster.Image
+	image      *metadata.Image
 	leaders    map[replicaKey]raft.Leadership
 	dead       map[raft.NodeID]bool
 	aside      map[raft.NodeID]bool // brokers that are alive, but whose replicas are out of service
@@ -86,7 +86,7 @@ type world struct {
 	producerID func() (int64, error)
 	markers    []TransactionMarker
 	replicas   map[replicaKey]*fakeReplica
-	elected    []cluster.TopicPartition
+	elected    []metadata.TopicPartition
 	quorum     QuorumState
 	quorumErr  error
 	dispatcher *Dispatcher
@@ -97,19 +97,19 @@ type world struct {
 }
 
 type replicaKey struct {
-	topic     cluster.TopicID
+	topic     metadata.TopicID
 	partition int32
 }
 
 var (
-	idT    = cluster.TopicID{1}
-	idFar  = cluster.TopicID{2}
-	idLost = cluster.TopicID{3}
+	idT    = metadata.TopicID{1}
+	idFar  = metadata.TopicID{2}
+	idLost = metadata.TopicID{3}
 )
 
 func newWorld(t testing.TB) *world {
 	w := &world{
-		t: t, image: cluster.NewImage(), leaders: make(map[replicaKey]raft.Leadership),
+		t: t, image: metadata.NewImage(), leaders: make(map[replicaKey]raft.Leadership),
 		dead: map[raft.NodeID]bool{3: true}, replicas: make(map[replicaKey]*fakeReplica),
 		fakeOffsetsTopic: &fakeOffsetsTopic{view: offsets.New(), state: group.NewState(), waiting: map[any]func(){}},
 		control:          func(kmsg.Request) (kmsg.Response, error) { return nil, errors.New("no controller") },
@@ -117,19 +117,21 @@ func newWorld(t testing.TB) *world {
 	next := int64(999)
 	w.producerID = func() (int64, error) { next++; return next, nil }
 	w.image.ClusterID = "cluster"
-	w.image.Features = map[string]int16{cluster.FeatureShare: 1}
+	w.image.Features = map[string]int16{metadata.FeatureShare: 1}
 	for id := raft.NodeID(1); id <= 3; id++ {
-		w.image.Brokers[id] = cluster.Broker{ID: id, Host: fmt.Sprintf("b%d", id), Port: 9090 + int32(id), Rack: "r1"}
+		w.image.Brokers[id] = metadata.Broker{ID: id, Host: fmt.Sprintf("b%d", id), Port: 9090 + int32(id), Rack: "r1"}
 	}
 	w.addTopic("t", idT, 2, 1)
 	w.addTopic("far", idFar, 1, 2)
 	w.addTopic("lost", idLost, 1, 3)
-	shards := &cluster.Topic{ID: cluster.CoordinatorTopic, Name: cluster.OffsetsTopic, Partitions: make([]cluster.Partition, 16)}
+	shards := &metadata.Topic{
+		ID: metadata.CoordinatorTopic, Name: metadata.OffsetsTopic, Partitions: make([]metadata.Partition, 16),
+	}
 	for i := range shards.Partitions {
 		shards.Partitions[i].Replicas = []raft.NodeID{2, 1}
 	}
-	w.image.Topics[cluster.CoordinatorTopic], w.image.TopicsByName[cluster.OffsetsTopic] = shards, shards
-	w.leaders[replicaKey{cluster.CoordinatorTopic, 7}] = raft.Leadership{Leader: 2, Epoch: 4}
+	w.image.Topics[metadata.CoordinatorTopic], w.image.TopicsByName[metadata.OffsetsTopic] = shards, shards
+	w.leaders[replicaKey{metadata.CoordinatorTopic, 7}] = raft.Leadership{Leader: 2, Epoch: 4}
 	w.broker = &Broker{
 		Node: 1, Metadata: w, Controller: w, Coordinator: w, ProducerIDs: w, Markers: w, Partitions: w,
 		Elections: w, Quorum: w, LogDir: "/data",
@@ -137,16 +139,16 @@ func newWorld(t testing.TB) *world {
 		FetchMaxBytes: 55 << 20, FetchSessions: 1000,
 	}
 	c := config.Default()
-	w.broker.Configs, w.broker.ShareSessions = cluster.NewResolver(&c), 1000
+	w.broker.Configs, w.broker.ShareSessions = metadata.NewResolver(&c), 1000
 	w.dispatcher = NewDispatcher(w.broker)
 	w.session = w.dispatcher.NewSession("/127.0.0.1")
 	return w
 }
 
-func (w *world) addTopic(name string, id cluster.TopicID, partitions int32, leader raft.NodeID) {
-	topic := &cluster.Topic{ID: id, Name: name}
+func (w *world) addTopic(name string, id metadata.TopicID, partitions int32, leader raft.NodeID) {
+	topic := &metadata.Topic{ID: id, Name: name}
 	for p := range partitions {
-		topic.Partitions = append(topic.Partitions, cluster.Partition{Replicas: []raft.NodeID{leader, 1 + leader%3}})
+		topic.Partitions = append(topic.Partitions, metadata.Partition{Replicas: []raft.NodeID{leader, 1 + leader%3}})
 		key := replicaKey{id, p}
 		w.leaders[key] = raft.Leadership{Leader: leader, Epoch: 5}
 		if leader == 1 {
@@ -156,9 +158,9 @@ func (w *world) addTopic(name string, id cluster.TopicID, partitions int32, lead
 	w.image.Topics[id], w.image.TopicsByName[name] = topic, topic
 }
 
-func (w *world) Image() *cluster.Image { return w.image }
+func (w *world) Image() *metadata.Image { return w.image }
 
-func (w *world) Leader(topic cluster.TopicID, p int32) raft.Leadership {
+func (w *world) Leader(topic metadata.TopicID, p int32) raft.Leadership {
 	if l, ok := w.leaders[replicaKey{topic, p}]; ok {
 		return l
 	}
@@ -167,11 +169,11 @@ func (w *world) Leader(topic cluster.TopicID, p int32) raft.Leadership {
 
 func (w *world) Alive(node raft.NodeID) bool { return !w.dead[node] }
 
-func (w *world) InService(node raft.NodeID, _ cluster.TopicID, _ int32) bool {
+func (w *world) InService(node raft.NodeID, _ metadata.TopicID, _ int32) bool {
 	return !w.dead[node] && !w.aside[node]
 }
 
-func (w *world) InSync(node raft.NodeID, topic cluster.TopicID, partition int32) bool {
+func (w *world) InSync(node raft.NodeID, topic metadata.TopicID, partition int32) bool {
 	return w.InService(node, topic, partition) && !w.behind[node]
 }
 func (w *world) Controller() raft.NodeID { return 2 }
@@ -215,7 +217,7 @@ func (w *world) CommitTransactional(
 	return resp
 }
 
-func (w *world) ElectPreferred(_ context.Context, partitions []cluster.TopicPartition) []error {
+func (w *world) ElectPreferred(_ context.Context, partitions []metadata.TopicPartition) []error {
 	w.elected = append(w.elected, partitions...)
 	return make([]error, len(partitions))
 }
@@ -247,16 +249,16 @@ func (w *world) newShareWaiter(minBytes int64, _ time.Time) Waiter {
 	return w.NewWaitingFetch(minBytes)
 }
 
-func (w *world) Get(topic cluster.TopicID, p int32) (Replica, error) { return w.find(topic, p) }
+func (w *world) Get(topic metadata.TopicID, p int32) (Replica, error) { return w.find(topic, p) }
 
-func (w *world) find(topic cluster.TopicID, p int32) (completeReplica, error) {
+func (w *world) find(topic metadata.TopicID, p int32) (completeReplica, error) {
 	if r := w.replicas[replicaKey{topic, p}]; r != nil {
 		return r, nil
 	}
 	return nil, kerr.NotLeaderForPartition
 }
 
-func (w *world) replica(topic cluster.TopicID, p int32) *fakeReplica {
+func (w *world) replica(topic metadata.TopicID, p int32) *fakeReplica {
 	w.t.Helper()
 	r := w.replicas[replicaKey{topic, p}]
 	if r == nil {
@@ -555,7 +557,7 @@ func (r *fakeReplica) DeleteRecords(ctx context.Context, before log.Offset) (log
 	return before, r.deleteErr
 }
 
-func (w *world) Size(topic cluster.TopicID, p int32) (int64, bool) {
+func (w *world) Size(topic metadata.TopicID, p int32) (int64, bool) {
 	return 123, w.replicas[replicaKey{topic, p}] != nil
 }
 

@@ -44,7 +44,7 @@ type fetching struct {
 // fetched is the result for one partition. Partitions that are still quiet have none.
 type fetched struct {
 	partition *sessionPartition
-	topicID   cluster.TopicID
+	topicID   metadata.TopicID
 	exists    bool    // the partition exists, here or on another broker
 	replica   Replica // nil: not on this broker
 	response  protocol.FetchPartition
@@ -203,7 +203,7 @@ func (f *fetching) evaluate() {
 
 // read reads one partition, within the rest of the request's limit. The first batch of a response
 // may exceed the limit, so that the consumer always makes progress (KIP-74).
-func (f *fetching) read(img *cluster.Image, p *sessionPartition) fetched {
+func (f *fetching) read(img *metadata.Image, p *sessionPartition) fetched {
 	r := fetched{partition: p, response: protocol.NewFetchPartition(p.partition)}
 	p.changes, p.moved = nil, false
 	got, err := f.fetchFrom(img, p, &r)
@@ -258,7 +258,7 @@ func (f *fetching) committed() bool { return f.req.IsolationLevel == readCommitt
 
 // fetchFrom finds the partition's replica and reads from it. It notes in r what it learns about the
 // partition before an error.
-func (f *fetching) fetchFrom(img *cluster.Image, p *sessionPartition, r *fetched) (partition.Fetched, error) {
+func (f *fetching) fetchFrom(img *metadata.Image, p *sessionPartition, r *fetched) (partition.Fetched, error) {
 	t, err := p.find(img, f.req.Version, f.rights)
 	if err != nil {
 		return partition.Fetched{}, err

@@ -41,7 +41,7 @@ func defaultFetchSessionLimits(sessions int) fetchSessionLimits {
 // fetchPartition is one partition that a fetch reads.
 type fetchPartition struct {
 	name               string          // up to version 12
-	id                 cluster.TopicID // from version 13
+	id                 metadata.TopicID // from version 13
 	partition          int32
 	offset             int64
 	maxBytes           int32
@@ -51,7 +51,7 @@ type fetchPartition struct {
 
 // topic finds the partition's topic, by name or id according to the request's version. If the
 // caller may not read a topic name, the error is the same whether or not the topic exists.
-func (p *fetchPartition) topic(img *cluster.Image, version int16, rights *access.Rights) (*cluster.Topic, error) {
+func (p *fetchPartition) topic(img *metadata.Image, version int16, rights *access.Rights) (*metadata.Topic, error) {
 	if version >= 13 {
 		return readableTopic(img, p.id, rights)
 	}
@@ -64,7 +64,7 @@ func (p *fetchPartition) topic(img *cluster.Image, version int16, rights *access
 // fetchKey identifies a partition in a session.
 type fetchKey struct {
 	name      string
-	id        cluster.TopicID
+	id        metadata.TopicID
 	partition int32
 }
 
@@ -84,7 +84,7 @@ type sessionPartition struct {
 	// next fetch finds nothing either. Meanwhile the session's waiter watches the partition.
 	changes *atomic.Uint64
 	seen    uint64
-	topicID cluster.TopicID // that changes belongs to
+	topicID metadata.TopicID // that changes belongs to
 	moved   bool            // the client has sent another offset since
 
 	knownAs string // the topic's name at the last fetch that found it
@@ -92,7 +92,7 @@ type sessionPartition struct {
 
 // find is fetchPartition.topic for a session. As in Kafka, the error is INCONSISTENT_TOPIC_ID if
 // the session has read the topic, and another topic has its name now.
-func (p *sessionPartition) find(img *cluster.Image, version int16, rights *access.Rights) (*cluster.Topic, error) {
+func (p *sessionPartition) find(img *metadata.Image, version int16, rights *access.Rights) (*metadata.Topic, error) {
 	t, err := p.topic(img, version, rights)
 	switch {
 	case err == nil:

@@ -253,9 +253,9 @@ func TestSessionTopicRecreated(t *testing.T) {
 	byName := sessionFetch(w, 12, 0, initialEpoch, t0).SessionID
 	byID := sessionFetch(w, 13, 0, initialEpoch, t0).SessionID
 	delete(w.image.Topics, idT)
-	w.addTopic("t", cluster.TopicID{42}, 1, 1)
+	w.addTopic("t", metadata.TopicID{42}, 1, 1)
 	w.image.Version++
-	w.replica(cluster.TopicID{42}, 0).commit(records(1))
+	w.replica(metadata.TopicID{42}, 0).commit(records(1))
 	if ps := partitionsOf(sessionFetch(w, 12, byName, 1)); len(ps) != 1 || ps[0].HighWatermark != 1 {
 		t.Errorf("by name: %+v", ps)
 	}

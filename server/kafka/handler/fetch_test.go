@@ -17,7 +17,7 @@ import (
 
 type from struct {
 	topic     string
-	id        cluster.TopicID
+	id        metadata.TopicID
 	partition int32
 	offset    int64
 }
@@ -128,8 +128,8 @@ func TestFetchErrors(t *testing.T) {
 		waits   bool // the fetch waits for another partition in spite of the error, as in Kafka
 	}{
 		{"unknown name", 12, from{topic: "none"}, kerr.UnknownTopicOrPartition, true},
-		{"unknown id", 13, from{id: cluster.TopicID{9}}, kerr.UnknownTopicID, true},
-		{"the coordinator's id", 13, from{id: cluster.CoordinatorTopic}, kerr.UnknownTopicID, true},
+		{"unknown id", 13, from{id: metadata.TopicID{9}}, kerr.UnknownTopicID, true},
+		{"the coordinator's id", 13, from{id: metadata.CoordinatorTopic}, kerr.UnknownTopicID, true},
 		{"unknown partition", 13, from{id: idT, partition: 2}, kerr.UnknownTopicOrPartition, true},
 		{"out of range", 13, past, kerr.OffsetOutOfRange, false},
 		{"led elsewhere", 12, from{topic: "far", id: idFar}, kerr.NotLeaderForPartition, false},

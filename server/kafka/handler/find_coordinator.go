@@ -35,7 +35,7 @@ func (b *Broker) findCoordinator(_ context.Context, r *Request, req *kmsg.FindCo
 	return resp
 }
 
-func (b *Broker) coordinatorOf(img *cluster.Image, kind int8, key string) kmsg.FindCoordinatorResponseCoordinator {
+func (b *Broker) coordinatorOf(img *metadata.Image, kind int8, key string) kmsg.FindCoordinatorResponseCoordinator {
 	c := kmsg.NewFindCoordinatorResponseCoordinator()
 	c.Key = key
 	broker, err := b.findShardLeader(img, kind, key)
@@ -49,16 +49,16 @@ func (b *Broker) coordinatorOf(img *cluster.Image, kind int8, key string) kmsg.F
 }
 
 // findShardLeader returns the leader of the coordinator shard of a group or transactional id.
-func (b *Broker) findShardLeader(img *cluster.Image, kind int8, key string) (cluster.Broker, error) {
+func (b *Broker) findShardLeader(img *metadata.Image, kind int8, key string) (metadata.Broker, error) {
 	if kind != groupCoordinator && kind != transactionCoordinator {
-		return cluster.Broker{}, fmt.Errorf("coordinator type %d is not served: %w", kind, kerr.InvalidRequest)
+		return metadata.Broker{}, fmt.Errorf("coordinator type %d is not served: %w", kind, kerr.InvalidRequest)
 	}
 	if kind == transactionCoordinator && key == "" {
-		return cluster.Broker{}, fmt.Errorf("the transactional id is empty: %w", kerr.InvalidRequest)
+		return metadata.Broker{}, fmt.Errorf("the transactional id is empty: %w", kerr.InvalidRequest)
 	}
-	leader := b.Metadata.Leader(cluster.CoordinatorTopic, b.Coordinator.Shard(key)).Leader
+	leader := b.Metadata.Leader(metadata.CoordinatorTopic, b.Coordinator.Shard(key)).Leader
 	if !b.connectable(img, leader) {
-		return cluster.Broker{}, kerr.CoordinatorNotAvailable
+		return metadata.Broker{}, kerr.CoordinatorNotAvailable
 	}
 	return img.Brokers[leader], nil
 }

@@ -32,16 +32,16 @@ import (
 
 // Metadata provides the state of the cluster. In a broker it is a leadership.View.
 type Metadata interface {
-	Image() *cluster.Image
+	Image() *metadata.Image
 	// Leader returns the leader and leader epoch of a partition as far as this node knows them; the
 	// leader is NoNode if it is unknown.
-	Leader(topic cluster.TopicID, partition int32) raft.Leadership
+	Leader(topic metadata.TopicID, partition int32) raft.Leadership
 	Alive(node raft.NodeID) bool
 	// InService says whether a broker is alive and its replica of a partition works.
-	InService(node raft.NodeID, topic cluster.TopicID, partition int32) bool
+	InService(node raft.NodeID, topic metadata.TopicID, partition int32) bool
 	// InSync says whether a replica is in service and has nearly all records of its leader. It is
 	// not meant for the leader itself.
-	InSync(node raft.NodeID, topic cluster.TopicID, partition int32) bool
+	InSync(node raft.NodeID, topic metadata.TopicID, partition int32) bool
 	Controller() raft.NodeID // NoNode if unknown
 }
 
@@ -67,7 +67,7 @@ type Coordinator interface {
 	// shard already knows that. Its error is or wraps a *kerr.Error.
 	CommitTransactional(ctx context.Context, client Client, req *kmsg.TxnOffsetCommitRequest,
 		verify func(ctx context.Context, shard int32) error) kmsg.Response
-	// Shard returns the coordinator shard (a partition of cluster.CoordinatorTopic) of a group or
+	// Shard returns the coordinator shard (a partition of metadata.CoordinatorTopic) of a group or
 	// transactional id.
 	Shard(key string) int32
 	OffsetsTopic
@@ -91,7 +91,7 @@ type Transactions interface {
 	// error that is or wraps a *kerr.Error. The client should retry after CONCURRENT_TRANSACTIONS,
 	// COORDINATOR_NOT_AVAILABLE and COORDINATOR_LOAD_IN_PROGRESS. Safe for concurrent use.
 	AddPartitions(ctx context.Context, transactionalID string, producerID int64, epoch int16,
-		partitions []cluster.TopicPartition, verifyOnly bool) []error
+		partitions []metadata.TopicPartition, verifyOnly bool) []error
 }
 
 // Elections moves the leadership of partitions.
@@ -99,7 +99,7 @@ type Elections interface {
 	// ElectPreferred hands the leadership of partitions, also of coordinator shards, to their first
 	// replicas. It returns one error for each partition: nil, or an error that is or wraps a
 	// *kerr.Error.
-	ElectPreferred(ctx context.Context, partitions []cluster.TopicPartition) []error
+	ElectPreferred(ctx context.Context, partitions []metadata.TopicPartition) []error
 }
 
 // Quorum describes the Raft group of the metadata.
@@ -150,7 +150,7 @@ type Broker struct {
 	Quorum       Quorum
 	Markers      Markers
 	Partitions   Partitions        // LocalPartitions(manager); set it before NewDispatcher
-	Configs      *cluster.Resolver // for DescribeConfigs
+	Configs      *metadata.Resolver // for DescribeConfigs
 	AutoCreate   func() bool       // auto.create.topics.enable; nil: false
 	LogDir       string            // log.dirs, for DescribeLogDirs
 	// FetchMaxBytes bounds the records of one fetch, even if the client asks for more
@@ -178,7 +178,7 @@ type Broker struct {
 	// DiskUsage returns the size of LogDir's file system and its free bytes. May be nil.
 	DiskUsage func() (total, usable int64, err error)
 	// ArchiveOnly returns the bytes of a local replica that only the archive has. May be nil.
-	ArchiveOnly func(topic cluster.TopicID, partition int32) (bytes int64, ok bool)
+	ArchiveOnly func(topic metadata.TopicID, partition int32) (bytes int64, ok bool)
 	// Health returns the state of this broker, for TagWantHealth. Nil: the broker does not tell.
 	Health func() protocol.Health
 	// History has the last hour of topics and groups, and learns of workers. May be nil.
@@ -187,7 +187,7 @@ type Broker struct {
 	Traffic func(context.Context) routing.Traffic
 	// Hurry is called for a partition without a leader whose topic a client has asked for by name.
 	// Its election then comes before others. May be nil.
-	Hurry func(topic cluster.TopicID, partition int32)
+	Hurry func(topic metadata.TopicID, partition int32)
 	// SQSPort returns the port for clients of Amazon SQS, or 0 if there is none. May be nil.
 	SQSPort func() uint16
 	// Registry returns the function that answers calls of the schema registry, or nil if the cluster has

@@ -51,7 +51,7 @@ func holding(answer answerer) answerer {
 }
 
 // heldBy returns the group of a request, and the topics that the group holds after it.
-func heldBy(img *cluster.Image, request kmsg.Request) (use ownership.Use, group string, topics []string) {
+func heldBy(img *metadata.Image, request kmsg.Request) (use ownership.Use, group string, topics []string) {
 	switch req := request.(type) {
 	case *kmsg.ShareGroupHeartbeatRequest:
 		if req.MemberEpoch >= 0 { // it does not leave

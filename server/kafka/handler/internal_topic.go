@@ -25,7 +25,7 @@ import (
 // They cannot write to it.
 type internalReplica struct {
 	broker *Broker
-	topic  *cluster.Topic
+	topic  *metadata.Topic
 	number int32
 }
 

@@ -22,8 +22,8 @@ import (
 // in epoch 5.
 func shardWorld(t *testing.T) *world {
 	w := newWorld(t)
-	w.leaders[replicaKey{cluster.CoordinatorTopic, 3}] = raft.Leadership{Leader: 1, Epoch: 5, Ready: true}
-	w.leaders[replicaKey{cluster.CoordinatorTopic, 4}] = raft.Leadership{Leader: 2, Epoch: 5}
+	w.leaders[replicaKey{metadata.CoordinatorTopic, 3}] = raft.Leadership{Leader: 1, Epoch: 5, Ready: true}
+	w.leaders[replicaKey{metadata.CoordinatorTopic, 4}] = raft.Leadership{Leader: 2, Epoch: 5}
 	return w
 }
 
@@ -54,7 +54,7 @@ func TestOffsetsOfTheInternalTopic(t *testing.T) {
 		req := kmsg.NewPtrListOffsetsRequest()
 		req.Version = 7
 		rt := kmsg.NewListOffsetsRequestTopic()
-		rt.Topic = cluster.OffsetsTopic
+		rt.Topic = metadata.OffsetsTopic
 		rp := kmsg.NewListOffsetsRequestTopicPartition()
 		rp.Partition, rp.CurrentLeaderEpoch, rp.Timestamp = c.partition, c.epoch, c.timestamp
 		rt.Partitions = append(rt.Partitions, rp)
@@ -78,7 +78,7 @@ func TestOffsetsOfTheInternalTopic(t *testing.T) {
 func TestInternalTopicIsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := shardWorld(t)
-		req := fetchFrom(13, from{id: cluster.OffsetsTopicID, partition: 3})
+		req := fetchFrom(13, from{id: metadata.OffsetsTopicID, partition: 3})
 		req.MaxWaitMillis = 500
 		start := time.Now()
 		go func() {
@@ -123,7 +123,7 @@ func TestInternalTopicIsRead(t *testing.T) {
 		rt := kmsg.NewOffsetForLeaderEpochRequestTopic()
 		rp := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 		rp.Partition, rp.LeaderEpoch, rp.CurrentLeaderEpoch = 3, 2, -1
-		rt.Topic, rt.Partitions = cluster.OffsetsTopic, append(rt.Partitions, rp)
+		rt.Topic, rt.Partitions = metadata.OffsetsTopic, append(rt.Partitions, rp)
 		epoch.Topics = append(epoch.Topics, rt)
 		if p := ask[*kmsg.OffsetForLeaderEpochResponse](w, epoch).Topics[0].Partitions[0]; p.LeaderEpoch != 2 || p.EndOffset != 19 {
 			t.Errorf("an earlier epoch: %+v", p)
@@ -134,7 +134,7 @@ func TestInternalTopicIsRead(t *testing.T) {
 func TestInternalTopicHoldsFetchesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := shardWorld(t)
-		req := fetchFrom(13, from{id: cluster.OffsetsTopicID, partition: 3})
+		req := fetchFrom(13, from{id: metadata.OffsetsTopicID, partition: 3})
 		req.MaxWaitMillis = 500
 		start := time.Now()
 		got := ask[*kmsg.FetchResponse](w, req).Topics[0].Partitions[0]
@@ -144,11 +144,13 @@ func TestInternalTopicHoldsFetchesBack(t *testing.T) {
 		if waited := time.Since(start); waited != 500*time.Millisecond {
 			t.Errorf("a fetch of nothing was answered after %v", waited)
 		}
-		got = ask[*kmsg.FetchResponse](w, fetchFrom(13, from{id: cluster.OffsetsTopicID, partition: 3, offset: 1})).Topics[0].Partitions[0]
+		got = ask[*kmsg.FetchResponse](w,
+			fetchFrom(13, from{id: metadata.OffsetsTopicID, partition: 3, offset: 1})).Topics[0].Partitions[0]
 		if got.ErrorCode != kerr.OffsetOutOfRange.Code {
 			t.Errorf("beyond the end: %+v", got)
 		}
-		got = ask[*kmsg.FetchResponse](w, fetchFrom(13, from{id: cluster.OffsetsTopicID, partition: 4})).Topics[0].Partitions[0]
+		got = ask[*kmsg.FetchResponse](w,
+			fetchFrom(13, from{id: metadata.OffsetsTopicID, partition: 4})).Topics[0].Partitions[0]
 		if got.ErrorCode != kerr.NotLeaderForPartition.Code || got.CurrentLeader.LeaderID != 2 {
 			t.Errorf("elsewhere: %+v", got)
 		}
@@ -158,7 +160,8 @@ func TestInternalTopicHoldsFetchesBack(t *testing.T) {
 // TestInternalTopicIsNotWrittenTo: as in Kafka, no broker accepts writes.
 func TestInternalTopicIsNotWrittenTo(t *testing.T) {
 	w := shardWorld(t)
-	for _, p := range ask[*kmsg.ProduceResponse](w, produceTo(13, "", cluster.OffsetsTopicID, 3, 4)).Topics[0].Partitions {
+	for _, p := range ask[*kmsg.ProduceResponse](w,
+		produceTo(13, "", metadata.OffsetsTopicID, 3, 4)).Topics[0].Partitions {
 		if p.ErrorCode != kerr.InvalidTopicException.Code {
 			t.Errorf("produce: %+v", p)
 		}
@@ -166,7 +169,7 @@ func TestInternalTopicIsNotWrittenTo(t *testing.T) {
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.TimeoutMillis = 1000
 	rt := kmsg.NewDeleteRecordsRequestTopic()
-	rt.Topic = cluster.OffsetsTopic
+	rt.Topic = metadata.OffsetsTopic
 	rp := kmsg.NewDeleteRecordsRequestTopicPartition()
 	rp.Partition = 3
 	rt.Partitions = append(rt.Partitions, rp)

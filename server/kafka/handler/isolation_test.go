@@ -115,7 +115,7 @@ func TestBrokerCatchesUpBeforeItDenies(t *testing.T) {
 	all.Topics = nil
 	for _, req := range []*kmsg.MetadataRequest{metadataOf(12, "zebra"), all} {
 		w := newWorld(t)
-		w.broker.Isolation = &fakeContact{catchUp: func() { w.addTopic("zebra", cluster.TopicID{9}, 1, 2) }}
+		w.broker.Isolation = &fakeContact{catchUp: func() { w.addTopic("zebra", metadata.TopicID{9}, 1, 2) }}
 		topics := ask[*kmsg.MetadataResponse](w, req).Topics
 		if last := topics[len(topics)-1]; *last.Topic != "zebra" || last.ErrorCode != 0 {
 			t.Errorf("the last topic is %s, with error %d", *last.Topic, last.ErrorCode)
@@ -173,10 +173,10 @@ func TestListsSayThatAShardIsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		for shard := range int32(16) {
-			w.leaders[replicaKey{cluster.CoordinatorTopic, shard}] = raft.Leadership{Leader: 2}
+			w.leaders[replicaKey{metadata.CoordinatorTopic, shard}] = raft.Leadership{Leader: 2}
 		}
 		for leader, want := range map[raft.NodeID]int16{1: 0, 3: kerr.CoordinatorNotAvailable.Code} {
-			w.leaders[replicaKey{cluster.CoordinatorTopic, 7}] = raft.Leadership{Leader: leader}
+			w.leaders[replicaKey{metadata.CoordinatorTopic, 7}] = raft.Leadership{Leader: leader}
 			groups := ask[*kmsg.ListGroupsResponse](w, kmsg.NewPtrListGroupsRequest())
 			transactions := ask[*kmsg.ListTransactionsResponse](w, kmsg.NewPtrListTransactionsRequest())
 			if groups.ErrorCode != want || transactions.ErrorCode != want {

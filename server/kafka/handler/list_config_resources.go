@@ -10,5 +10,5 @@ import (
 
 // listConfigResources answers ListConfigResources from this node's image.
 func (b *Broker) listConfigResources(_ context.Context, _ *Request, req *kmsg.ListConfigResourcesRequest) kmsg.Response {
-	return cluster.ListConfigResources(b.Metadata.Image(), req)
+	return metadata.ListConfigResources(b.Metadata.Image(), req)
 }

@@ -24,7 +24,7 @@ func (b *Broker) listOffsets(ctx context.Context, r *Request, req *kmsg.ListOffs
 	election := electionWait{work: workOf(ctx)}
 	var lookups errgroup.Group
 	lookups.SetLimit(archiveLookups)
-	hasArchive, began := img.Feature(cluster.FeatureArchive) > 0, time.Now()
+	hasArchive, began := img.Feature(metadata.FeatureArchive) > 0, time.Now()
 	resp.Topics = make([]kmsg.ListOffsetsResponseTopic, len(req.Topics))
 	for i := range req.Topics {
 		rt, st := &req.Topics[i], &resp.Topics[i]

@@ -22,8 +22,8 @@ func TestLookupsByTimeInAnArchiveOverlap(t *testing.T) {
 		{each: 10 * time.Second, want: 20 * time.Second, answered: 2 * archiveLookups},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w, id := newWorld(t), cluster.TopicID{9}
-			w.image.Features[cluster.FeatureArchive] = 1
+			w, id := newWorld(t), metadata.TopicID{9}
+			w.image.Features[metadata.FeatureArchive] = 1
 			w.addTopic("old", id, partitions, 1)
 			req := &kmsg.ListOffsetsRequest{Version: 7, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "old"}}}
 			for n := range int32(partitions) {

@@ -29,7 +29,7 @@ func (b *Broker) listPartitionReassignments(_ context.Context, _ *Request, req *
 	return resp
 }
 
-func everyPartition(t *cluster.Topic) []int32 {
+func everyPartition(t *metadata.Topic) []int32 {
 	numbers := make([]int32, len(t.Partitions))
 	for i := range numbers {
 		numbers[i] = int32(i)
@@ -39,7 +39,7 @@ func everyPartition(t *cluster.Topic) []int32 {
 
 // appendReassignments adds the given partitions of a topic, if they are being reassigned.
 func appendReassignments(
-	topics []kmsg.ListPartitionReassignmentsResponseTopic, t *cluster.Topic, partitions []int32,
+	topics []kmsg.ListPartitionReassignmentsResponseTopic, t *metadata.Topic, partitions []int32,
 ) []kmsg.ListPartitionReassignmentsResponseTopic {
 	answer := kmsg.NewListPartitionReassignmentsResponseTopic()
 	answer.Topic = t.Name

@@ -14,7 +14,7 @@ import (
 func TestLoggers(t *testing.T) {
 	w := newWorld(t)
 	c := config.Default()
-	w.broker.Configs = cluster.NewResolver(&c)
+	w.broker.Configs = metadata.NewResolver(&c)
 	w.broker.LogLevel = new(slog.LevelVar)
 	alter := func(node, name string, op kmsg.IncrementalAlterConfigOp, value string, validate bool) int16 {
 		req := kmsg.NewPtrIncrementalAlterConfigsRequest()

@@ -11,7 +11,7 @@ import (
 )
 
 // topicNamed returns a topic by name, or UnknownTopicOrPartition.
-func topicNamed(img *cluster.Image, name string) (*cluster.Topic, error) {
+func topicNamed(img *metadata.Image, name string) (*metadata.Topic, error) {
 	if t := img.TopicsByName[name]; t != nil {
 		return t, nil
 	}
@@ -19,7 +19,7 @@ func topicNamed(img *cluster.Image, name string) (*cluster.Topic, error) {
 }
 
 // topicWithID returns a topic by the id that clients use for it, or UnknownTopicID.
-func topicWithID(img *cluster.Image, id cluster.TopicID) (*cluster.Topic, error) {
+func topicWithID(img *metadata.Image, id metadata.TopicID) (*metadata.Topic, error) {
 	if t := img.TopicByClientID(id); t != nil {
 		return t, nil
 	}
@@ -27,7 +27,7 @@ func topicWithID(img *cluster.Image, id cluster.TopicID) (*cluster.Topic, error)
 }
 
 // replica returns this broker's replica of a partition.
-func (b *Broker) replica(t *cluster.Topic, partition int32) (completeReplica, error) {
+func (b *Broker) replica(t *metadata.Topic, partition int32) (completeReplica, error) {
 	if partition < 0 || int(partition) >= len(t.Partitions) {
 		return nil, kerr.UnknownTopicOrPartition
 	}
@@ -47,7 +47,7 @@ type electionWait struct {
 // awaitReplica returns the local replica of a partition. If the replica has just been elected
 // leader, it waits until the replica can answer requests.
 func (w *electionWait) awaitReplica(
-	ctx context.Context, b *Broker, t *cluster.Topic, partition int32,
+	ctx context.Context, b *Broker, t *metadata.Topic, partition int32,
 ) (completeReplica, error) {
 	r, err := b.replica(t, partition)
 	if err != nil || w.over || !r.Elected() {
@@ -61,7 +61,7 @@ func (w *electionWait) awaitReplica(
 
 // awaitNamedReplica is like awaitReplica, but takes the topic's name.
 func (w *electionWait) awaitNamedReplica(
-	ctx context.Context, b *Broker, img *cluster.Image, topic string, partition int32,
+	ctx context.Context, b *Broker, img *metadata.Image, topic string, partition int32,
 ) (completeReplica, error) {
 	t, err := topicNamed(img, topic)
 	if err != nil {
@@ -71,7 +71,7 @@ func (w *electionWait) awaitNamedReplica(
 }
 
 // namedReplica returns this broker's replica of a partition by the topic's name.
-func (b *Broker) namedReplica(img *cluster.Image, topic string, partition int32) (completeReplica, error) {
+func (b *Broker) namedReplica(img *metadata.Image, topic string, partition int32) (completeReplica, error) {
 	t, err := topicNamed(img, topic)
 	if err != nil {
 		return nil, err
@@ -88,13 +88,13 @@ func isNotLeader(code int16) bool {
 type leaders struct {
 	broker *Broker
 	origin origin
-	img    *cluster.Image // with the addresses for that origin; nil until find needs it
+	img    *metadata.Image // with the addresses for that origin; nil until find needs it
 	seen   []protocol.NodeEndpoint
 }
 
 // find returns the current leader of a partition, and adds its endpoint to the answer; ok is false
 // if the leader is unknown.
-func (l *leaders) find(topic cluster.TopicID, partition int32) (id raft.NodeID, epoch int32, ok bool) {
+func (l *leaders) find(topic metadata.TopicID, partition int32) (id raft.NodeID, epoch int32, ok bool) {
 	current := l.broker.Metadata.Leader(topic, partition)
 	if l.img == nil {
 		l.img = l.broker.imageFrom(l.origin)
@@ -117,7 +117,7 @@ func (l *leaders) find(topic cluster.TopicID, partition int32) (id raft.NodeID, 
 // otherLeader returns the leader and leader epoch of a partition that another broker leads. It
 // returns -1 if this broker believes itself to be the leader: without a hint, clients refresh their
 // metadata.
-func (l *leaders) otherLeader(topic cluster.TopicID, partition int32) (id, epoch int32) {
+func (l *leaders) otherLeader(topic metadata.TopicID, partition int32) (id, epoch int32) {
 	if l.broker.Metadata.Leader(topic, partition).Leader == l.broker.Node {
 		return -1, -1
 	}
@@ -128,7 +128,7 @@ func (l *leaders) otherLeader(topic cluster.TopicID, partition int32) (id, epoch
 }
 
 // rack returns a broker's rack, or nil if it has none.
-func rack(b cluster.Broker) *string {
+func rack(b metadata.Broker) *string {
 	if b.Rack == "" {
 		return nil
 	}

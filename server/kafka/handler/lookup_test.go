@@ -26,7 +26,7 @@ func TestRequestsWaitForNewLeader(t *testing.T) {
 	for _, req := range []kmsg.Request{fetchFrom(12, t0), list, epoch, del, smallProduce(-1), acknowledges("m", 1, ack(t0, 0, 0, 1))} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
-			w.limit(cluster.QuotaRequestTime, 1e-9)
+			w.limit(metadata.QuotaRequestTime, 1e-9)
 			r := w.replica(idT, 0)
 			r.commit(records(1))
 			w.shares(sharesFrom("m", 0, t0), "t0 0-0")

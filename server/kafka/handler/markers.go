@@ -15,9 +15,9 @@ type Markers interface {
 	WriteMarkers(ctx context.Context, markers []TransactionMarker) []error
 }
 
-// TransactionMarker ends a producer's transaction in one partition. With cluster.CoordinatorTopic
+// TransactionMarker ends a producer's transaction in one partition. With metadata.CoordinatorTopic
 // it ends it in a coordinator shard, for the committed offsets of the groups there.
 type TransactionMarker struct {
-	Partition cluster.TopicPartition
+	Partition metadata.TopicPartition
 	partition.Marker
 }

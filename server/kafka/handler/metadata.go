@@ -43,14 +43,14 @@ func asksForAll(req *kmsg.MetadataRequest) bool {
 }
 
 // mayDeny says whether the answer would tell the client that some topic does not exist.
-func mayDeny(img *cluster.Image, req *kmsg.MetadataRequest) bool {
+func mayDeny(img *metadata.Image, req *kmsg.MetadataRequest) bool {
 	return asksForAll(req) || slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool {
 		return img.TopicByClientID(t.TopicID) == nil && (t.Topic == nil || img.TopicsByName[*t.Topic] == nil)
 	})
 }
 
 // metadataBrokers describes the registered brokers that pass a test.
-func metadataBrokers(img *cluster.Image, named func(raft.NodeID) bool) []kmsg.MetadataResponseBroker {
+func metadataBrokers(img *metadata.Image, named func(raft.NodeID) bool) []kmsg.MetadataResponseBroker {
 	brokers := make([]kmsg.MetadataResponseBroker, 0, len(img.Brokers))
 	for _, broker := range img.SortedBrokers() {
 		if named(broker.ID) {
@@ -65,7 +65,7 @@ func metadataBrokers(img *cluster.Image, named func(raft.NodeID) bool) []kmsg.Me
 // describeTopics makes the response from an image. failed holds the errors of topics that could not
 // be created.
 func (b *Broker) describeTopics(
-	img *cluster.Image, req *kmsg.MetadataRequest, failed map[string]error,
+	img *metadata.Image, req *kmsg.MetadataRequest, failed map[string]error,
 ) *kmsg.MetadataResponse {
 	resp := newResponse[*kmsg.MetadataResponse](req)
 	resp.Brokers = metadataBrokers(img, b.Metadata.Alive)
@@ -95,7 +95,7 @@ func (b *Broker) describeTopics(
 }
 
 // markQueues tells a client that asks for it which of the topics are queues.
-func (b *Broker) markQueues(img *cluster.Image, req *kmsg.MetadataRequest, topics []kmsg.MetadataResponseTopic) {
+func (b *Broker) markQueues(img *metadata.Image, req *kmsg.MetadataRequest, topics []kmsg.MetadataResponseTopic) {
 	if !protocol.HasTag(&req.UnknownTags, protocol.TagWantIsQueue) {
 		return
 	}
@@ -122,7 +122,7 @@ func (b *Broker) markQueues(img *cluster.Image, req *kmsg.MetadataRequest, topic
 func distinctTopics(topics []kmsg.MetadataRequestTopic) []kmsg.MetadataRequestTopic {
 	type key struct {
 		name string
-		id   cluster.TopicID
+		id   metadata.TopicID
 	}
 	seen := make(distinct.Set[key], len(topics))
 	once := make([]kmsg.MetadataRequestTopic, 0, len(topics))
@@ -141,9 +141,9 @@ func distinctTopics(topics []kmsg.MetadataRequestTopic) []kmsg.MetadataRequestTo
 // requestedTopic describes one topic of the request. failed holds the errors of topics that could
 // not be created.
 func (b *Broker) requestedTopic(
-	img *cluster.Image, asked *kmsg.MetadataRequestTopic, req *kmsg.MetadataRequest, failed map[string]error,
+	img *metadata.Image, asked *kmsg.MetadataRequestTopic, req *kmsg.MetadataRequest, failed map[string]error,
 ) kmsg.MetadataResponseTopic {
-	var t *cluster.Topic
+	var t *metadata.Topic
 	var err error
 	switch {
 	case asked.TopicID != [16]byte{} && asked.Topic != nil && req.Version < 12:
@@ -154,7 +154,7 @@ func (b *Broker) requestedTopic(
 		err = kerr.InvalidRequest
 	default:
 		if t, err = topicNamed(img, *asked.Topic); err != nil {
-			if bad := cluster.ValidateTopicName(*asked.Topic); bad != nil {
+			if bad := metadata.ValidateTopicName(*asked.Topic); bad != nil {
 				err = bad
 			} else if why := failed[*asked.Topic]; why != nil {
 				err = why
@@ -180,7 +180,9 @@ func (b *Broker) requestedTopic(
 	return mt
 }
 
-func (b *Broker) metadataTopic(img *cluster.Image, t *cluster.Topic, req *kmsg.MetadataRequest) kmsg.MetadataResponseTopic {
+func (b *Broker) metadataTopic(
+	img *metadata.Image, t *metadata.Topic, req *kmsg.MetadataRequest,
+) kmsg.MetadataResponseTopic {
 	mt := kmsg.NewMetadataResponseTopic()
 	mt.Topic, mt.TopicID, mt.IsInternal = &t.Name, t.ClientID(), t.Protected()
 	mt.AuthorizedOperations = operationsOmitted
@@ -201,7 +203,9 @@ func (b *Broker) metadataTopic(img *cluster.Image, t *cluster.Topic, req *kmsg.M
 // replicaStates returns the replicas of a partition, and which of them are in sync and which are
 // offline. Raft has no in-sync set, so this is what the leaders tell about their followers. A replica
 // that a reassignment is adding is not in sync.
-func (b *Broker) replicaStates(t *cluster.Topic, partition int32, leader raft.NodeID) (replicas, inSync, offline []int32) {
+func (b *Broker) replicaStates(
+	t *metadata.Topic, partition int32, leader raft.NodeID,
+) (replicas, inSync, offline []int32) {
 	p := t.Partitions[partition]
 	inSync, offline = make([]int32, 0, len(p.Replicas)), []int32{}
 	for _, node := range p.Replicas {
@@ -219,7 +223,9 @@ func (b *Broker) replicaStates(t *cluster.Topic, partition int32, leader raft.No
 
 // metadataPartition describes one partition. If its leader is unknown or not registered, the error
 // is LEADER_NOT_AVAILABLE, and the client retries.
-func (b *Broker) metadataPartition(img *cluster.Image, t *cluster.Topic, partition int32) kmsg.MetadataResponseTopicPartition {
+func (b *Broker) metadataPartition(
+	img *metadata.Image, t *metadata.Topic, partition int32,
+) kmsg.MetadataResponseTopicPartition {
 	mp := kmsg.NewMetadataResponseTopicPartition()
 	mp.Partition = partition
 	current := b.Metadata.Leader(t.ID, partition)
@@ -241,7 +247,7 @@ func (b *Broker) unconnectable(leader raft.NodeID) *kerr.Error {
 }
 
 // connectable says whether clients can connect to a broker: it is registered and alive.
-func (b *Broker) connectable(img *cluster.Image, node raft.NodeID) bool {
+func (b *Broker) connectable(img *metadata.Image, node raft.NodeID) bool {
 	_, registered := img.Brokers[node]
 	return registered && b.Metadata.Alive(node)
 }
@@ -258,8 +264,9 @@ func (b *Broker) createMissing(ctx context.Context, r *Request, topics []kmsg.Me
 	asked := make(map[string]bool)
 	failed := make(map[string]error)
 	for _, t := range topics {
-		if t.Topic == nil || asked[*t.Topic] || img.TopicsByName[*t.Topic] != nil || cluster.ValidateTopicName(*t.Topic) != nil ||
-			cluster.ReservedTopic(*t.Topic) { // tools ask for these, and they would always be empty
+		if t.Topic == nil || asked[*t.Topic] || img.TopicsByName[*t.Topic] != nil ||
+			metadata.ValidateTopicName(*t.Topic) != nil ||
+			metadata.ReservedTopic(*t.Topic) { // tools ask for these, and they would always be empty
 			continue
 		}
 		if !mayCreate(r.Rights, *t.Topic) {

@@ -23,7 +23,7 @@ func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataRe
 }
 
 // deadLetterSources returns the value of the tag for a topic.
-func (b *Broker) deadLetterSources(img *cluster.Image, rights *access.Rights, topic string) []byte {
+func (b *Broker) deadLetterSources(img *metadata.Image, rights *access.Rights, topic string) []byte {
 	groups := b.deadLetters.senders(b.Configs, img, topic, queueing.MaxSources+1, func(group string) bool {
 		return rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, group)
 	})

@@ -72,7 +72,10 @@ func TestMetadata(t *testing.T) {
 func TestMetadataHurriesNamedPartitionsWithoutALeader(t *testing.T) {
 	w := newWorld(t)
 	var hurried []replicaKey
-	w.broker.Hurry = func(topic cluster.TopicID, partition int32) { hurried = append(hurried, replicaKey{topic, partition}) }
+	w.broker.Hurry = func(topic metadata.TopicID, partition int32) {
+		hurried =
+			append(hurried, replicaKey{topic, partition})
+	}
 	all := metadataOf(12)
 	all.Topics = nil
 	ask[*kmsg.MetadataResponse](w, all)
@@ -127,7 +130,7 @@ func TestMetadataAllOrNone(t *testing.T) {
 
 func TestMetadataErrors(t *testing.T) {
 	w := newWorld(t)
-	byID := func(id cluster.TopicID) *kmsg.MetadataRequest {
+	byID := func(id metadata.TopicID) *kmsg.MetadataRequest {
 		req := metadataOf(12)
 		rt := kmsg.NewMetadataRequestTopic()
 		rt.TopicID = id
@@ -147,10 +150,10 @@ func TestMetadataErrors(t *testing.T) {
 		{"as long as can be", metadataOf(9, strings.Repeat("a", 249)), kerr.UnknownTopicOrPartition.Code},
 		{"too long", metadataOf(9, strings.Repeat("a", 250)), kerr.InvalidTopicException.Code},
 		{"id", byID(idT), 0},
-		{"unknown id", byID(cluster.TopicID{9}), kerr.UnknownTopicID.Code},
-		{"the shards' id", byID(cluster.OffsetsTopicID), 0},
-		{"the coordinator's own id", byID(cluster.CoordinatorTopic), kerr.UnknownTopicID.Code},
-		{"neither name nor id", byID(cluster.TopicID{}), kerr.InvalidRequest.Code},
+		{"unknown id", byID(metadata.TopicID{9}), kerr.UnknownTopicID.Code},
+		{"the shards' id", byID(metadata.OffsetsTopicID), 0},
+		{"the coordinator's own id", byID(metadata.CoordinatorTopic), kerr.UnknownTopicID.Code},
+		{"neither name nor id", byID(metadata.TopicID{}), kerr.InvalidRequest.Code},
 	}
 	for _, test := range tests {
 		resp := ask[*kmsg.MetadataResponse](w, test.req)
@@ -186,7 +189,7 @@ func TestMetadataCreatesTopics(t *testing.T) {
 				rt.Topic, rt.ErrorCode = topic.Topic, a.code
 				resp.Topics = append(resp.Topics, rt)
 				if a.code == 0 && a.err == nil {
-					id := cluster.TopicID{77}
+					id := metadata.TopicID{77}
 					w.addTopic(topic.Topic, id, 1, 1)
 					w.leaders[replicaKey{id, 0}] = raft.Leadership{Leader: raft.NoNode} // before the first election
 				}

@@ -16,7 +16,7 @@ import (
 // This file answers the tagged fields of package mirroring.
 
 // markMirrors tells a client that asks for it which of the topics were created as mirrors.
-func markMirrors(img *cluster.Image, req *kmsg.MetadataRequest, topics []kmsg.MetadataResponseTopic) {
+func markMirrors(img *metadata.Image, req *kmsg.MetadataRequest, topics []kmsg.MetadataResponseTopic) {
 	if !protocol.HasTag(&req.UnknownTags, tagged.Mirror) {
 		return
 	}
@@ -35,7 +35,7 @@ func isMirrorWrite(rp *kmsg.ProduceRequestTopicPartition) bool {
 }
 
 // startMirrorWrite proposes the copies for one partition, without waiting for the outcome.
-func (p *producing) startMirrorWrite(t *cluster.Topic, at batchPosition) {
+func (p *producing) startMirrorWrite(t *metadata.Topic, at batchPosition) {
 	rp := &p.req.Topics[at.topic].Partitions[at.partition]
 	a, err := p.proposeMirrorWrite(t, rp)
 	if err != nil {
@@ -43,11 +43,11 @@ func (p *producing) startMirrorWrite(t *cluster.Topic, at batchPosition) {
 		return
 	}
 	// The producers of the copies do not use this connection, so produceOrder has nothing to keep.
-	sent := sentBatch{producerAt: producerAt{cluster.TopicPartition{Topic: t.ID, Partition: rp.Partition}, -1}}
+	sent := sentBatch{producerAt: producerAt{metadata.TopicPartition{Topic: t.ID, Partition: rp.Partition}, -1}}
 	p.waits = append(p.waits, produceWait{topic: at.topic, partition: at.partition, sent: sent, append: a})
 }
 
-func (p *producing) proposeMirrorWrite(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition) (Append, error) {
+func (p *producing) proposeMirrorWrite(t *metadata.Topic, rp *kmsg.ProduceRequestTopicPartition) (Append, error) {
 	var w mirroring.Write
 	if err := wire.Decode(protocol.BytesTag(&rp.UnknownTags, tagged.MirrorWrite), &w); err != nil {
 		return nil, fmt.Errorf("%w: the write to the mirror cannot be read: %w", kerr.InvalidRequest, err)
@@ -63,7 +63,7 @@ func (p *producing) proposeMirrorWrite(t *cluster.Topic, rp *kmsg.ProduceRequest
 }
 
 // addMirrorStates adds its state to each partition of a mirror, if the client asks for that.
-func (b *Broker) addMirrorStates(img *cluster.Image, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
+func (b *Broker) addMirrorStates(img *metadata.Image, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
 	if !protocol.HasTag(&req.UnknownTags, tagged.MirrorState) {
 		return
 	}
@@ -80,7 +80,7 @@ func (b *Broker) addMirrorStates(img *cluster.Image, req *kmsg.ListOffsetsReques
 	}
 }
 
-func (b *Broker) addMirrorState(t *cluster.Topic, sp *kmsg.ListOffsetsResponseTopicPartition) error {
+func (b *Broker) addMirrorState(t *metadata.Topic, sp *kmsg.ListOffsetsResponseTopicPartition) error {
 	replica, err := b.replica(t, sp.Partition)
 	if err != nil {
 		return err

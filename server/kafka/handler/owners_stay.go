@@ -58,7 +58,7 @@ func (b *Broker) checkRightsStay(ctx context.Context, req kmsg.Request) error {
 		return err
 	}
 	image := b.Metadata.Image()
-	if err := b.Owners.CheckACLs(image, cluster.ACLsAfter(image, req)); err != nil {
+	if err := b.Owners.CheckACLs(image, metadata.ACLsAfter(image, req)); err != nil {
 		return kafkaErrorf(kerr.PolicyViolation, "%v", err)
 	}
 	return nil

@@ -21,10 +21,10 @@ import (
 type Partitions interface {
 	// Get returns kerr.UnknownTopicOrPartition, or kerr.NotLeaderForPartition if this node has no
 	// replica. Either may be wrapped.
-	Get(topic cluster.TopicID, partition int32) (Replica, error)
+	Get(topic metadata.TopicID, partition int32) (Replica, error)
 	// Size returns the size of this node's replica of a partition, also of internal topics; ok is
 	// false if there is none.
-	Size(topic cluster.TopicID, partition int32) (bytes int64, ok bool)
+	Size(topic metadata.TopicID, partition int32) (bytes int64, ok bool)
 	NewWaiter(minBytes int64, readCommitted bool) Waiter
 	// ResetWaiter is partition.Waiter.Reset for a Waiter of NewWaiter.
 	ResetWaiter(w Waiter, minBytes int64, readCommitted bool)
@@ -98,11 +98,11 @@ func LocalPartitions(m *partition.Manager) Partitions { return localPartitions{m
 
 type localPartitions struct{ manager *partition.Manager }
 
-func (l localPartitions) Get(topic cluster.TopicID, p int32) (Replica, error) {
+func (l localPartitions) Get(topic metadata.TopicID, p int32) (Replica, error) {
 	return l.find(topic, p)
 }
 
-func (l localPartitions) find(topic cluster.TopicID, p int32) (completeReplica, error) {
+func (l localPartitions) find(topic metadata.TopicID, p int32) (completeReplica, error) {
 	found, err := l.manager.Get(topic, p)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (l localPartitions) find(topic cluster.TopicID, p int32) (completeReplica, 
 	return localReplica{found}, nil
 }
 
-func (l localPartitions) Size(topic cluster.TopicID, p int32) (bytes int64, ok bool) {
+func (l localPartitions) Size(topic metadata.TopicID, p int32) (bytes int64, ok bool) {
 	return l.manager.Size(topic, p)
 }
 

@@ -22,7 +22,7 @@ import (
 type completePartitions interface {
 	Partitions
 	// find is like Get, but returns a completeReplica.
-	find(topic cluster.TopicID, partition int32) (completeReplica, error)
+	find(topic metadata.TopicID, partition int32) (completeReplica, error)
 	// newShareWaiter is like NewWaitingFetch, for a member that has been idle since a time.
 	newShareWaiter(minBytes int64, idleSince time.Time) Waiter
 }
@@ -71,7 +71,7 @@ func adaptPartitions(p Partitions) completePartitions {
 // are checked for optional methods.
 type adaptedPartitions struct{ Partitions }
 
-func (a adaptedPartitions) find(topic cluster.TopicID, p int32) (completeReplica, error) {
+func (a adaptedPartitions) find(topic metadata.TopicID, p int32) (completeReplica, error) {
 	r, err := a.Get(topic, p)
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ func TestPartitionGetsTheRightsOfTheProducer(t *testing.T) {
 // releasedPartitions and its replicas have only the released methods.
 type releasedPartitions struct{ Partitions }
 
-func (p releasedPartitions) Get(topic cluster.TopicID, partition int32) (Replica, error) {
+func (p releasedPartitions) Get(topic metadata.TopicID, partition int32) (Replica, error) {
 	r, err := p.Partitions.Get(topic, partition)
 	return struct{ Replica }{r}, err
 }

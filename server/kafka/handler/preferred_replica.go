@@ -21,7 +21,9 @@ func (f *fetching) rackAware() bool { return f.broker.RackAware && f.req.Version
 // this leader, or -1. Like Kafka's RackAwareReplicaSelector it considers only replicas that have
 // all records before the consumer's offset. A replica that a reassignment is adding is not
 // considered, because it may lack records.
-func (f *fetching) preferredReplica(img *cluster.Image, t *cluster.Topic, number int32, r Replica, offset log.Offset) int32 {
+func (f *fetching) preferredReplica(
+	img *metadata.Image, t *metadata.Topic, number int32, r Replica, offset log.Offset,
+) int32 {
 	rack, node := f.req.Rack, f.broker.Node
 	if !f.rackAware() || rack == "" || t.Internal() || img.Brokers[node].Rack == rack {
 		return -1
@@ -46,7 +48,7 @@ func (f *fetching) preferredReplica(img *cluster.Image, t *cluster.Topic, number
 
 // guideToLeader completes an error for a consumer that may have been sent to this broker as a
 // follower. Without these hints franz-go repeats its fetch here for half an hour.
-func (f *fetching) guideToLeader(img *cluster.Image, r *fetched, got partition.Fetched) {
+func (f *fetching) guideToLeader(img *metadata.Image, r *fetched, got partition.Fetched) {
 	if !f.rackAware() || f.req.Rack == "" || !r.exists {
 		return
 	}

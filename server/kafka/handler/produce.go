@@ -36,7 +36,7 @@ const (
 // producing is the state of one Produce request.
 type producing struct {
 	broker   *Broker
-	img      *cluster.Image
+	img      *metadata.Image
 	req      *kmsg.ProduceRequest
 	clientID string
 	registry bool           // the client is the schema registry
@@ -143,7 +143,7 @@ func (p *producing) startTopic(i int, refused error) {
 	st.Default()
 	st.Topic, st.TopicID = rt.Topic, rt.TopicID
 	st.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(rt.Partitions))
-	var t *cluster.Topic
+	var t *metadata.Topic
 	err := refused
 	if err == nil {
 		t, err = p.topic(rt)
@@ -154,7 +154,7 @@ func (p *producing) startTopic(i int, refused error) {
 		sp.Partition = rp.Partition
 		sp.BaseOffset, sp.LogAppendTime, sp.LogStartOffset = -1, -1, -1
 		if err != nil {
-			p.fail(sp, cluster.TopicID{}, err)
+			p.fail(sp, metadata.TopicID{}, err)
 			continue
 		}
 		if isMirrorWrite(rp) {
@@ -162,7 +162,7 @@ func (p *producing) startTopic(i int, refused error) {
 			continue
 		}
 		traced := p.trace(t, rp)
-		sent := readSentBatch(cluster.TopicPartition{Topic: t.ID, Partition: rp.Partition}, rp.Records)
+		sent := readSentBatch(metadata.TopicPartition{Topic: t.ID, Partition: rp.Partition}, rp.Records)
 		a, err := p.propose(t, rp, batchPosition{i, j}, sent)
 		if err != nil {
 			p.order.remember(sent, err)
@@ -180,7 +180,7 @@ func (p *producing) startTopic(i int, refused error) {
 
 // propose checks one batch and proposes it, without waiting for the outcome.
 func (p *producing) propose(
-	t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition, at batchPosition, sent sentBatch,
+	t *metadata.Topic, rp *kmsg.ProduceRequestTopicPartition, at batchPosition, sent sentBatch,
 ) (Append, error) {
 	replica, err := p.awaitReplica(t, rp.Partition)
 	if err != nil {
@@ -227,13 +227,13 @@ func onFull(tags *kmsg.Tags) queueing.OnFull {
 
 // mayWrite says whether the client may write to a topic that a record names.
 func (s sender) mayWrite(topic string) bool {
-	return cluster.ValidateTopicName(topic) == nil &&
+	return metadata.ValidateTopicName(topic) == nil &&
 		s.rights.May(kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, topic)
 }
 
 // awaitReplica returns this broker's replica of a partition. If the replica was just elected
 // leader, it waits, and later requests on the connection wait, too.
-func (p *producing) awaitReplica(t *cluster.Topic, partition int32) (completeReplica, error) {
+func (p *producing) awaitReplica(t *metadata.Topic, partition int32) (completeReplica, error) {
 	return p.election.awaitReplica(p.waiting, p.broker, t, partition)
 }
 
@@ -242,7 +242,7 @@ func (p *producing) awaitReplica(t *cluster.Topic, partition int32) (completeRep
 // the write waits for them if necessary. A higher minimum is checked only here, before the write, so a
 // committed batch is never answered with NOT_ENOUGH_REPLICAS_AFTER_APPEND. As in Kafka, a topic with
 // fewer replicas than min.insync.replicas needs all of them.
-func (p *producing) checkInSync(t *cluster.Topic, partition int32, least int) error {
+func (p *producing) checkInSync(t *metadata.Topic, partition int32, least int) error {
 	if p.req.Acks != -1 || least <= 1 {
 		return nil
 	}
@@ -348,7 +348,7 @@ func (*producing) succeed(rp *kmsg.ProduceRequestTopicPartition, sp *kmsg.Produc
 }
 
 // fail sets a partition's error, and names the current leader if the client needs to know it.
-func (p *producing) fail(sp *kmsg.ProduceResponseTopicPartition, topic cluster.TopicID, err error) {
+func (p *producing) fail(sp *kmsg.ProduceResponseTopicPartition, topic metadata.TopicID, err error) {
 	if p.err == nil {
 		p.err = err
 	}

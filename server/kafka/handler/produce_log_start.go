@@ -13,7 +13,7 @@ import (
 //
 // A transaction is not told with an error of its epoch or sequence. If its earlier batches are deleted,
 // as in every queue, franz-go would take a new epoch, and commit only the rest of the transaction.
-func (p *producing) logStartAfter(err error, t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition) int64 {
+func (p *producing) logStartAfter(err error, t *metadata.Topic, rp *kmsg.ProduceRequestTopicPartition) int64 {
 	switch errorCode(err) {
 	case kerr.OutOfOrderSequenceNumber.Code, kerr.InvalidProducerEpoch.Code:
 		if p.req.TransactionID != nil {

@@ -31,7 +31,7 @@ type produceOrder struct {
 }
 
 type producerAt struct {
-	cluster.TopicPartition
+	metadata.TopicPartition
 
 	id int64
 }
@@ -46,7 +46,7 @@ type sentBatch struct {
 	records  int32
 }
 
-func readSentBatch(at cluster.TopicPartition, b []byte) sentBatch {
+func readSentBatch(at metadata.TopicPartition, b []byte) sentBatch {
 	h, err := batch.ParseHeader(b)
 	if err != nil {
 		return sentBatch{producerAt: producerAt{at, -1}} // the partition refuses it for the same reason

@@ -21,7 +21,7 @@ import (
 )
 
 // produceTo returns a request with one batch for each of the partitions.
-func produceTo(version int16, topic string, id cluster.TopicID, partitions ...int32) *kmsg.ProduceRequest {
+func produceTo(version int16, topic string, id metadata.TopicID, partitions ...int32) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
 	req.Version, req.Acks, req.TimeoutMillis = version, -1, 5000
 	rt := kmsg.NewProduceRequestTopic()
@@ -124,9 +124,10 @@ func TestProduceRefused(t *testing.T) {
 func TestProduceByID(t *testing.T) {
 	w := newWorld(t)
 	for _, test := range []struct {
-		id   cluster.TopicID
+		id   metadata.TopicID
 		want int16
-	}{{idT, 0}, {cluster.TopicID{9}, kerr.UnknownTopicID.Code}, {cluster.CoordinatorTopic, kerr.UnknownTopicID.Code}} {
+	}{{idT, 0}, {metadata.TopicID{9}, kerr.UnknownTopicID.Code},
+		{metadata.CoordinatorTopic, kerr.UnknownTopicID.Code}} {
 		resp := ask[*kmsg.ProduceResponse](w, produceTo(13, "", test.id, 0))
 		if got := resp.Topics[0]; got.TopicID != test.id || got.Partitions[0].ErrorCode != test.want {
 			t.Errorf("%v: %+v", test.id, got)

@@ -62,7 +62,7 @@ func (p *producing) verify() (transactionChecks, error) {
 	}
 	checks := transactionChecks{}
 	var asked []*verifying
-	var partitions []cluster.TopicPartition
+	var partitions []metadata.TopicPartition
 	for i := range batches {
 		b := &batches[i]
 		check := p.beginVerification(b)
@@ -72,7 +72,7 @@ func (p *producing) verify() (transactionChecks, error) {
 		checks[b.position] = check
 		if check.err == nil {
 			asked = append(asked, check)
-			partitions = append(partitions, cluster.TopicPartition{Topic: b.topic.ID, Partition: b.partition})
+			partitions = append(partitions, metadata.TopicPartition{Topic: b.topic.ID, Partition: b.partition})
 		}
 	}
 	if len(asked) == 0 {
@@ -89,7 +89,7 @@ func (p *producing) verify() (transactionChecks, error) {
 // transactionalBatch is a batch of a Produce request that belongs to a transaction.
 type transactionalBatch struct {
 	position  batchPosition
-	topic     *cluster.Topic
+	topic     *metadata.Topic
 	partition int32
 	header    batch.Header
 }
@@ -146,7 +146,7 @@ func transactionalHeader(b []byte, version int16) (batch.Header, bool) {
 
 // addPartitions asks the coordinator to add or verify partitions. It retries for a moment while the
 // producer's previous transaction is being completed.
-func (p *producing) addPartitions(ctx context.Context, h batch.Header, partitions []cluster.TopicPartition) []error {
+func (p *producing) addPartitions(ctx context.Context, h batch.Header, partitions []metadata.TopicPartition) []error {
 	errs := make([]error, len(partitions))
 	if p.broker.Transactions == nil {
 		for i := range errs {
@@ -159,7 +159,7 @@ func (p *producing) addPartitions(ctx context.Context, h batch.Header, partition
 		left[i] = i
 	}
 	for begun := time.Now(); ; {
-		asked := make([]cluster.TopicPartition, len(left))
+		asked := make([]metadata.TopicPartition, len(left))
 		for k, i := range left {
 			asked[k] = partitions[i]
 		}
@@ -217,7 +217,7 @@ func notVerified(cause *kerr.Error) error {
 }
 
 // topic returns a topic of the request, by name or id according to the request's version.
-func (p *producing) topic(rt *kmsg.ProduceRequestTopic) (*cluster.Topic, error) {
+func (p *producing) topic(rt *kmsg.ProduceRequestTopic) (*metadata.Topic, error) {
 	if p.req.Version >= 13 {
 		return topicWithID(p.img, rt.TopicID)
 	}

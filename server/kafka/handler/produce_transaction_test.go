@@ -22,7 +22,7 @@ type fakeTransactions struct {
 }
 
 func (f *fakeTransactions) AddPartitions(_ context.Context, id string, producer int64, epoch int16,
-	partitions []cluster.TopicPartition, verifyOnly bool,
+	partitions []metadata.TopicPartition, verifyOnly bool,
 ) []error {
 	f.asked = append(f.asked, fmt.Sprintf("%s %d/%d %v %v", id, producer, epoch, partitions, verifyOnly))
 	err := f.answers[0]

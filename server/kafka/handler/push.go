@@ -18,7 +18,7 @@ import (
 // after the wait that the caller's quota demands. Errors: GROUP_AUTHORIZATION_FAILED,
 // TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_ID, and UNSUPPORTED_VERSION without share groups.
 func (d *Dispatcher) AdmitPush(
-	caller access.Caller, group, member string, topic cluster.TopicID,
+	caller access.Caller, group, member string, topic metadata.TopicID,
 ) (maxBytes int, wait time.Duration, err error) {
 	b, r := d.broker, pushRequest(caller)
 	if err := b.shareRefusal(&group, &member); err != nil {
@@ -39,7 +39,7 @@ func (d *Dispatcher) AdmitPush(
 
 // ChargePush charges pushed records to the caller's quota, and traces their delivery.
 func (d *Dispatcher) ChargePush(
-	caller access.Caller, group string, from cluster.TopicPartition, acquired []share.Acquisition, bytes int,
+	caller access.Caller, group string, from metadata.TopicPartition, acquired []share.Acquisition, bytes int,
 ) {
 	b, r := d.broker, pushRequest(caller)
 	b.chargeFetch(&r, int64(bytes))

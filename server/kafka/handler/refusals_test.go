@@ -70,9 +70,11 @@ func rightsToA(kinds ...kmsg.ACLResourceType) *access.Rights {
 			Operation: kmsg.ACLOperationAll, Allow: true,
 		})
 	}
-	img := cluster.NewImage()
+	img := metadata.NewImage()
 	for i, name := range []string{"a", "b", "c"} {
-		topic := &cluster.Topic{ID: cluster.TopicID{byte(10 + i)}, Name: name, Partitions: make([]cluster.Partition, 3)}
+		topic := &metadata.Topic{
+			ID: metadata.TopicID{byte(10 + i)}, Name: name, Partitions: make([]metadata.Partition, 3),
+		}
 		img.Topics[topic.ID], img.TopicsByName[name] = topic, topic
 	}
 	return new(access.Cache).Rights(access.Caller{Principal: acl.User("u"), Host: "/127.0.0.1"}, &acl.Authorizer{Bindings: set}, img)
@@ -127,7 +129,7 @@ func TestPlacesFitTheMessages(t *testing.T) {
 		if !fits {
 			t.Errorf("%s does not fit its place %d", a.key.Name(), a.at)
 		}
-		if a.is.Has(facts.Awaited) && !cluster.Served(int16(a.key)) {
+		if a.is.Has(facts.Awaited) && !metadata.Served(int16(a.key)) {
 			t.Errorf("%s awaits the controller, which does not serve it", a.key.Name())
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // readableTopic returns the topic with an id that a client sent. Errors: UnknownTopicID,
 // TopicAuthorizationFailed.
-func readableTopic(img *cluster.Image, id cluster.TopicID, rights *access.Rights) (*cluster.Topic, error) {
+func readableTopic(img *metadata.Image, id metadata.TopicID, rights *access.Rights) (*metadata.Topic, error) {
 	t, err := topicWithID(img, id)
 	if err == nil && !rights.Need(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, t.Name) {
 		return nil, kerr.TopicAuthorizationFailed

@@ -93,7 +93,7 @@ func BenchmarkAuthorisation(b *testing.B) {
 	w := newWorld(b)
 	for i := range names {
 		names[i] = fmt.Sprintf("topic-%d", i)
-		id := cluster.TopicID{1, byte(i), byte(i >> 8)}
+		id := metadata.TopicID{1, byte(i), byte(i >> 8)}
 		w.addTopic(names[i], id, 1, 1)
 		froms[i] = t0
 		froms[i].topic, froms[i].id = names[i], id

@@ -103,7 +103,7 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 }
 
 // askedExchange returns the name in tagged.Exchange, or nil.
-func askedExchange(image *cluster.Image, tags *kmsg.Tags) *routing.Name {
+func askedExchange(image *metadata.Image, tags *kmsg.Tags) *routing.Name {
 	var asked routing.AskedExchange
 	if wire.Decode(protocol.BytesTag(tags, tagged.Exchange), &asked) != nil {
 		return nil

@@ -35,20 +35,24 @@ func newSASLWorld(t *testing.T) *saslWorld {
 	t.Helper()
 	w := &saslWorld{world: newWorld(t)}
 	for user, password := range map[string]string{"ada": "lovelace", "grace": "hopper"} {
-		w.image.SCRAM[user] = map[int8]cluster.SCRAMCredential{}
+		w.image.SCRAM[user] = map[int8]metadata.SCRAMCredential{}
 		for _, mechanism := range []string{sasl.SCRAMSHA256, sasl.SCRAMSHA512} {
 			c, err := sasl.NewCredential(mechanism, password, []byte("salt"), 4096)
 			if err != nil {
 				t.Fatal(err)
 			}
-			w.image.SCRAM[user][mechanismNumber(mechanism)] = cluster.SCRAMCredential{
+			w.image.SCRAM[user][mechanismNumber(mechanism)] = metadata.SCRAMCredential{
 				Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: int32(c.Iterations),
 			}
 		}
 	}
 	end := time.Now().Add(time.Hour).UnixMilli()
-	w.image.Tokens["id"] = cluster.DelegationToken{ID: "id", HMAC: []byte("hmac"), Owner: acl.User("ada"), ExpiryTime: end, MaxTime: end}
-	server, err := sasl.New(sasl.Config{Users: NewUsers(w, time.Now), Secret: func() []byte { return nil }, Now: time.Now})
+	w.image.Tokens["id"] = metadata.DelegationToken{
+		ID: "id", HMAC: []byte("hmac"), Owner: acl.User("ada"), ExpiryTime: end, MaxTime: end,
+	}
+	server, err := sasl.New(
+		sasl.Config{Users: NewUsers(w, time.Now), Secret: func() []byte { return nil }, Now: time.Now},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -324,7 +328,7 @@ func TestSampleOfUsers(t *testing.T) {
 	if got := salt(); got != "salt" {
 		t.Errorf("sample has the salt %q", got)
 	}
-	w.image.SCRAM, w.image.Version = map[string]map[int8]cluster.SCRAMCredential{}, 7
+	w.image.SCRAM, w.image.Version = map[string]map[int8]metadata.SCRAMCredential{}, 7
 	if got := salt(); got != "salt" {
 		t.Errorf("all users are read again at once: %q", got)
 	}

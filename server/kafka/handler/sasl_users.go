@@ -30,9 +30,9 @@ func NewUsers(m Metadata, now func() time.Time) *Users { return &Users{metadata:
 // mechanismNumber returns Kafka's number of a SCRAM mechanism.
 func mechanismNumber(name string) int8 {
 	if name == sasl.SCRAMSHA512 {
-		return cluster.SCRAMSHA512
+		return metadata.SCRAMSHA512
 	}
-	return cluster.SCRAMSHA256
+	return metadata.SCRAMSHA256
 }
 
 // Credential implements sasl.Users.
@@ -41,7 +41,7 @@ func (u *Users) Credential(user, mechanism string) (sasl.Credential, bool) {
 	return credentialOf(c), ok
 }
 
-func credentialOf(c cluster.SCRAMCredential) sasl.Credential {
+func credentialOf(c metadata.SCRAMCredential) sasl.Credential {
 	return sasl.Credential{Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: int(c.Iterations)}
 }
 
@@ -52,8 +52,12 @@ func (u *Users) Token(id, mechanism string) (sasl.Token, bool) {
 	if !ok || t.IsAccessKey() || t.Expired(u.now()) {
 		return sasl.Token{}, false
 	}
-	c, err := sasl.NewCredential(mechanism, base64.StdEncoding.EncodeToString(t.HMAC), []byte("token "+id), cluster.MinSCRAMIterations)
-	return sasl.Token{Owner: t.Owner.Name, Expires: time.UnixMilli(min(t.ExpiryTime, t.MaxTime)), Credential: c}, err == nil
+	c, err := sasl.NewCredential(
+		mechanism, base64.StdEncoding.EncodeToString(t.HMAC), []byte("token "+id), metadata.MinSCRAMIterations,
+	)
+	return sasl.Token{
+		Owner: t.Owner.Name, Expires: time.UnixMilli(min(t.ExpiryTime, t.MaxTime)), Credential: c,
+	}, err == nil
 }
 
 // sampleAge is how long Sample may use the users of an earlier image. A client that is not

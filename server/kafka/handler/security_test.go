@@ -91,7 +91,7 @@ func TestWithoutAuthorizer(t *testing.T) {
 func TestWhoMayHaveTokens(t *testing.T) {
 	w := newWorld(t)
 	w.control = func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }
-	w.image.Tokens["id"] = cluster.DelegationToken{ID: "id", Owner: alice.Principal, MaxTime: time.Now().UnixMilli()}
+	w.image.Tokens["id"] = metadata.DelegationToken{ID: "id", Owner: alice.Principal, MaxTime: time.Now().UnixMilli()}
 	withToken, anonymous := alice, alice
 	withToken.Token, anonymous.Principal = true, acl.Anonymous
 	requests := securityRequests()
@@ -123,8 +123,8 @@ func TestKeysOfOthers(t *testing.T) {
 	w := newWorld(t)
 	w.control = func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil }
 	bob := acl.User("bob")
-	w.image.Tokens["key"] = cluster.DelegationToken{ID: "key", Owner: bob, MaxTime: cluster.Never}
-	w.image.Tokens["token"] = cluster.DelegationToken{ID: "token", Owner: bob, MaxTime: time.Now().UnixMilli()}
+	w.image.Tokens["key"] = metadata.DelegationToken{ID: "key", Owner: bob, MaxTime: metadata.Never}
+	w.image.Tokens["token"] = metadata.DelegationToken{ID: "token", Owner: bob, MaxTime: time.Now().UnixMilli()}
 	administrator := acl.Binding{
 		Type: kmsg.ACLResourceTypeCluster, Pattern: kmsg.ACLResourcePatternTypeLiteral, Name: acl.ClusterName,
 		Principal: alice.Principal.String(), Host: acl.Wildcard, Operation: kmsg.ACLOperationAlter, Allow: true,

@@ -41,7 +41,7 @@ const (
 // invalid.
 func (b *Broker) shareRefusal(group, member *string) error {
 	switch {
-	case b.Metadata.Image().Feature(cluster.FeatureShare) < 1:
+	case b.Metadata.Image().Feature(metadata.FeatureShare) < 1:
 		return kerr.UnsupportedVersion
 	case group == nil:
 		return fmt.Errorf("%w: the group id is missing", kerr.InvalidRequest)
@@ -99,16 +99,16 @@ type acknowledging struct {
 	workerError   string         // why the records are released or rejected
 	election      *electionWait
 	partitions    []acknowledged
-	at            map[cluster.TopicPartition]int
+	at            map[metadata.TopicPartition]int
 }
 
 // acknowledged holds the acknowledgements for one partition, and their outcome.
 type acknowledged struct {
-	cluster.TopicPartition // with the topic id that clients use
+	metadata.TopicPartition // with the topic id that clients use
 
 	acks    []share.Ack
 	types   int             // number of acknowledgement types in acks
-	topicID cluster.TopicID // the topic's id in the cluster
+	topicID metadata.TopicID // the topic's id in the cluster
 	replica completeReplica // that made the change
 	change  ShareChange     // nil: nothing to wait for
 	err     error
@@ -116,11 +116,11 @@ type acknowledged struct {
 
 // partition returns the entry for a partition, and adds it if necessary. A request may name a
 // partition several times.
-func (a *acknowledging) partition(key cluster.TopicPartition) *acknowledged {
+func (a *acknowledging) partition(key metadata.TopicPartition) *acknowledged {
 	i, known := a.at[key]
 	if !known {
 		if a.at == nil {
-			a.at = make(map[cluster.TopicPartition]int)
+			a.at = make(map[metadata.TopicPartition]int)
 		}
 		i = len(a.partitions)
 		a.at[key] = i
@@ -170,7 +170,7 @@ func (a *acknowledging) add(p *acknowledged, first, last int64, types []int8, ta
 }
 
 // start applies all acknowledgements. A ShareFetch acquires records only after that.
-func (a *acknowledging) start(waiting context.Context, img *cluster.Image) {
+func (a *acknowledging) start(waiting context.Context, img *metadata.Image) {
 	for i := range a.partitions {
 		p := &a.partitions[i]
 		t, err := readableTopic(img, p.Topic, a.rights)
@@ -187,7 +187,7 @@ func (a *acknowledging) start(waiting context.Context, img *cluster.Image) {
 
 // change applies the acknowledgements for one partition. It returns nil if there is nothing to wait
 // for.
-func (a *acknowledging) change(waiting context.Context, t *cluster.Topic, p *acknowledged) (ShareChange, error) {
+func (a *acknowledging) change(waiting context.Context, t *metadata.Topic, p *acknowledged) (ShareChange, error) {
 	r, err := a.election.awaitReplica(waiting, a.broker, t, p.Partition)
 	if err != nil || len(p.acks) == 0 && !a.purge {
 		return nil, err
@@ -269,7 +269,7 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 		t := &req.Topics[i]
 		for j := range t.Partitions {
 			rp := &t.Partitions[j]
-			p := a.partition(cluster.TopicPartition{Topic: t.TopicID, Partition: rp.Partition})
+			p := a.partition(metadata.TopicPartition{Topic: t.TopicID, Partition: rp.Partition})
 			for k := range rp.AcknowledgementBatches {
 				batch := &rp.AcknowledgementBatches[k]
 				a.add(p, batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes, &batch.UnknownTags)
@@ -279,7 +279,7 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 	if req.ShareSessionEpoch == initialEpoch && share.Detached(a.member) {
 		return a, nil, nil // its records stay acquired without a session, so it needs none here either
 	}
-	named := make([]cluster.TopicPartition, len(a.partitions))
+	named := make([]metadata.TopicPartition, len(a.partitions))
 	for i := range a.partitions {
 		named[i] = a.partitions[i].TopicPartition
 	}
@@ -291,22 +291,22 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 func (a *acknowledging) readOperation(tags *kmsg.Tags) (err error) {
 	has := func(tag uint32, what string, level int16) bool {
 		asked := protocol.HasTag(tags, tag)
-		if asked && a.broker.Metadata.Image().Feature(cluster.FeatureQueue) < level {
-			err = fmt.Errorf("%w: %s needs level %d of %s", kerr.UnsupportedVersion, what, level, cluster.FeatureQueue)
+		if asked && a.broker.Metadata.Image().Feature(metadata.FeatureQueue) < level {
+			err = fmt.Errorf("%w: %s needs level %d of %s", kerr.UnsupportedVersion, what, level, metadata.FeatureQueue)
 		}
 		return asked
 	}
 	a.running = has(tagged.CancelRunning, "cancelling a running job", queueing.MarksLevel)
-	a.cancel = has(tagged.Cancel, "cancelling", cluster.JobsLevel) || a.running
+	a.cancel = has(tagged.Cancel, "cancelling", metadata.JobsLevel) || a.running
 	a.promote = has(tagged.Promote, "promoting", queueing.MarksLevel)
-	a.purge = has(tagged.Purge, "purging", cluster.RoutingLevel)
+	a.purge = has(tagged.Purge, "purging", metadata.RoutingLevel)
 	return err
 }
 
 // answer fills in the outcome of each partition.
 func (a *acknowledging) answer(resp *kmsg.ShareAcknowledgeResponse) {
 	who := leaders{broker: a.broker, origin: a.origin}
-	topics := make(map[cluster.TopicID]int)
+	topics := make(map[metadata.TopicID]int)
 	for i := range a.partitions {
 		p := &a.partitions[i]
 		at, known := topics[p.Topic]

@@ -38,7 +38,7 @@ func acksText(resp *kmsg.ShareAcknowledgeResponse) string {
 	if resp.ErrorCode != 0 {
 		return codeName(resp.ErrorCode)
 	}
-	names := map[cluster.TopicID]string{idT: "t", idFar: "far"}
+	names := map[metadata.TopicID]string{idT: "t", idFar: "far"}
 	var parts []string
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
@@ -84,7 +84,8 @@ func TestShareAcknowledge(t *testing.T) {
 			false,
 			"t1 INVALID_RECORD_STATE, t0 NONE, far0 NOT_LEADER_FOR_PARTITION leader 2/5",
 		},
-		{"unknown topic", []kmsg.ShareAcknowledgeRequestTopic{ack(from{id: cluster.TopicID{9}}, 0, 0, 9)}, false, "0 UNKNOWN_TOPIC_ID"},
+		{"unknown topic", []kmsg.ShareAcknowledgeRequestTopic{ack(from{id: metadata.TopicID{9}}, 0, 0, 9)}, false,
+			"0 UNKNOWN_TOPIC_ID"},
 		{"unknown partition", []kmsg.ShareAcknowledgeRequestTopic{ack(from{id: idT, partition: 2}, 0, 0, 1)}, false, "t2 UNKNOWN_TOPIC_OR_PARTITION"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -121,7 +122,7 @@ func TestShareAcknowledgeLimit(t *testing.T) {
 		{maxShareAcks + 1, 1, false},
 	} {
 		var a acknowledging
-		p := a.partition(cluster.TopicPartition{})
+		p := a.partition(metadata.TopicPartition{})
 		types := make([]int8, test.types)
 		for i := range test.batches {
 			a.add(p, int64(i*test.types), int64((i+1)*test.types-1), types, &kmsg.Tags{})
@@ -160,7 +161,10 @@ func TestShareAcknowledgeRefuses(t *testing.T) {
 		change func(w *world, r *kmsg.ShareAcknowledgeRequest)
 		want   *kerr.Error
 	}{
-		{"feature is off", func(w *world, _ *kmsg.ShareAcknowledgeRequest) { w.image.Features[cluster.FeatureShare] = 0 }, kerr.UnsupportedVersion},
+		{"feature is off", func(w *world, _ *kmsg.ShareAcknowledgeRequest) {
+			w.image.Features[metadata.FeatureShare] =
+				0
+		}, kerr.UnsupportedVersion},
 		{"no group", func(_ *world, r *kmsg.ShareAcknowledgeRequest) { r.GroupID = nil }, kerr.InvalidRequest},
 		{"no member", func(_ *world, r *kmsg.ShareAcknowledgeRequest) { r.MemberID = nil }, kerr.InvalidRequest},
 		{"long lock", func(_ *world, r *kmsg.ShareAcknowledgeRequest) {

@@ -38,7 +38,7 @@ type shareFetching struct {
 	maxBytes      int
 	minBytes      int
 	overLimit     bool                             // the request has protocol.TagWantOverLimit
-	epochs        map[cluster.TopicPartition]int64 // protocol.TagStateEpoch in the request
+	epochs        map[metadata.TopicPartition]int64 // protocol.TagStateEpoch in the request
 
 	// Results of the last attempt:
 	results  []shareFetched
@@ -51,9 +51,9 @@ type shareFetching struct {
 // shareFetched is the result for one partition. Its index is the same as in
 // shareContext.partitions.
 type shareFetched struct {
-	cluster.TopicPartition // with the topic id that clients use
+	metadata.TopicPartition // with the topic id that clients use
 
-	topicID   cluster.TopicID // the topic's id in the cluster
+	topicID   metadata.TopicID // the topic's id in the cluster
 	replica   completeReplica // nil: not on this broker
 	acquiring ShareAcquiring  // nil: no records were acquired
 	response  protocol.ShareFetchPartition
@@ -142,10 +142,10 @@ func (f *shareFetching) readPartitions() {
 		t := &f.req.Topics[i]
 		for j := range t.Partitions {
 			rp := &t.Partitions[j]
-			key := cluster.TopicPartition{Topic: t.TopicID, Partition: rp.Partition}
+			key := metadata.TopicPartition{Topic: t.TopicID, Partition: rp.Partition}
 			if epoch, ok := protocol.CountTag(&rp.UnknownTags, protocol.TagStateEpoch); ok {
 				if f.epochs == nil {
-					f.epochs = map[cluster.TopicPartition]int64{}
+					f.epochs = map[metadata.TopicPartition]int64{}
 				}
 				f.epochs[key] = epoch
 			}

@@ -58,7 +58,7 @@ func (f *shareFetching) reply(r *Request, throttle time.Duration) Reply {
 // those with acknowledgements in the request, even if they are not in the session.
 func (f *shareFetching) named() [][]*shareFetched {
 	var topics [][]*shareFetched
-	at := make(map[cluster.TopicID]int)
+	at := make(map[metadata.TopicID]int)
 	add := func(p *shareFetched) {
 		i, known := at[p.Topic]
 		if !known {
@@ -69,7 +69,7 @@ func (f *shareFetching) named() [][]*shareFetched {
 		topics[i] = append(topics[i], p)
 	}
 	include := f.context.noteResponse(f.results)
-	answered := make(map[cluster.TopicPartition]bool, len(f.acks.partitions))
+	answered := make(map[metadata.TopicPartition]bool, len(f.acks.partitions))
 	for i := range f.results {
 		p := &f.results[i]
 		_, acknowledged := f.acks.at[p.TopicPartition]

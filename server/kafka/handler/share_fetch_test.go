@@ -60,7 +60,7 @@ func sharesText(resp *kmsg.ShareFetchResponse) string {
 	if resp.ErrorCode != 0 {
 		return codeName(resp.ErrorCode)
 	}
-	names := map[cluster.TopicID]string{idT: "t", idFar: "far"}
+	names := map[metadata.TopicID]string{idT: "t", idFar: "far"}
 	var parts []string
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
@@ -218,7 +218,8 @@ func TestShareFetchRefuses(t *testing.T) {
 		want   *kerr.Error
 	}{
 		{"nothing", func(*world, *kmsg.ShareFetchRequest) {}, nil},
-		{"feature is off", func(w *world, _ *kmsg.ShareFetchRequest) { w.image.Features[cluster.FeatureShare] = 0 }, kerr.UnsupportedVersion},
+		{"feature is off", func(w *world, _ *kmsg.ShareFetchRequest) { w.image.Features[metadata.FeatureShare] = 0 },
+			kerr.UnsupportedVersion},
 		{"no group", func(_ *world, r *kmsg.ShareFetchRequest) { r.GroupID = nil }, kerr.InvalidRequest},
 		{"longest group", func(_ *world, r *kmsg.ShareFetchRequest) { r.GroupID = member(protocol.MaxString, "") }, nil},
 		{"no member", func(_ *world, r *kmsg.ShareFetchRequest) { r.MemberID = nil }, kerr.InvalidRequest},
@@ -262,7 +263,7 @@ func TestShareFetchRefuses(t *testing.T) {
 // TestShareFetchErrors: for each error of a partition, the client's answers while it lasts and
 // after it is gone.
 func TestShareFetchErrors(t *testing.T) {
-	none := from{id: cluster.TopicID{9}}
+	none := from{id: metadata.TopicID{9}}
 	beyond := from{id: idT, partition: 2}
 	for _, test := range []struct {
 		name string
@@ -273,7 +274,7 @@ func TestShareFetchErrors(t *testing.T) {
 		{"unknown topic", none, nil, "0 UNKNOWN_TOPIC_ID"},
 		{"unknown partition", beyond, nil, "t2 UNKNOWN_TOPIC_OR_PARTITION"},
 		{"led elsewhere", far0, nil, "far0 NOT_LEADER_FOR_PARTITION leader 2/5"},
-		{"the coordinator's id", from{id: cluster.CoordinatorTopic}, nil, "0 UNKNOWN_TOPIC_ID"},
+		{"the coordinator's id", from{id: metadata.CoordinatorTopic}, nil, "0 UNKNOWN_TOPIC_ID"},
 		{"lost", t0, raft.ErrLeadershipLost, "t0 NOT_LEADER_FOR_PARTITION"},
 		{"no share partition", t0, kerr.GroupIDNotFound, "t0 UNKNOWN_TOPIC_OR_PARTITION"},
 		{"disk", t0, log.ErrFailed, "t0 KAFKA_STORAGE_ERROR"},
@@ -406,7 +407,7 @@ func TestShareFetchQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		batch := records(10)
-		w.limit(cluster.QuotaFetchRate, float64(len(batch))) // one batch per second
+		w.limit(metadata.QuotaFetchRate, float64(len(batch))) // one batch per second
 		for range 13 {
 			w.replica(idT, 0).commit(records(10))
 		}
@@ -440,9 +441,9 @@ func TestShareFetchQuota(t *testing.T) {
 // An internal topic never has records to acquire.
 func TestShareFetchInternalTopic(t *testing.T) {
 	w := newWorld(t)
-	offsets := from{id: w.image.TopicsByName[cluster.OffsetsTopic].ClientID(), partition: 7}
+	offsets := from{id: w.image.TopicsByName[metadata.OffsetsTopic].ClientID(), partition: 7}
 	w.shares(sharesFrom("m", 0, offsets), "7 NOT_LEADER_FOR_PARTITION leader 2/4")
-	w.leaders[replicaKey{cluster.CoordinatorTopic, 7}] = raft.Leadership{Leader: 1, Epoch: 5}
+	w.leaders[replicaKey{metadata.CoordinatorTopic, 7}] = raft.Leadership{Leader: 1, Epoch: 5}
 	w.shares(sharesFrom("m", 1), "7")
 	w.shares(piggyback(sharesFrom("m", 2), offsets, 0, 0, 1), "7 ack INVALID_RECORD_STATE")
 }

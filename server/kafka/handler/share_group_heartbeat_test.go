@@ -20,7 +20,7 @@ func TestShareGroupNeedsItsFeature(t *testing.T) {
 	offsets := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	offsets.Version, offsets.Groups = 1, []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}
 	for level, want := range map[int16]int16{0: kerr.UnsupportedVersion.Code, 1: 0} {
-		w.image.Features = map[string]int16{cluster.FeatureShare: level}
+		w.image.Features = map[string]int16{metadata.FeatureShare: level}
 		if r := ask[*kmsg.ShareGroupHeartbeatResponse](w, beat); r.ErrorCode != want || r.Version != 1 {
 			t.Errorf("level %d: %+v", level, r)
 		}

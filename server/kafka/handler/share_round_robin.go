@@ -35,7 +35,7 @@ type shareRoundRobin struct {
 // groupPartition is a partition of a group. Groups with the same hash share their order.
 type groupPartition struct {
 	group uint64
-	cluster.TopicPartition
+	metadata.TopicPartition
 }
 
 // order returns the positions of a fetch's partitions in the order in which it asks them. Partitions
@@ -71,7 +71,7 @@ func (rr *shareRoundRobin) order(group string, results []shareFetched) []int {
 }
 
 // noteServed notes that a partition has given records to a group.
-func (rr *shareRoundRobin) noteServed(group string, p cluster.TopicPartition) {
+func (rr *shareRoundRobin) noteServed(group string, p metadata.TopicPartition) {
 	rr.mu.Lock()
 	defer rr.mu.Unlock()
 	rr.makeRoom()

@@ -29,7 +29,7 @@ func TestUrgentPartitionsComeFirstButNotAlways(t *testing.T) {
 	var turns shareRoundRobin
 	results := []shareFetched{{}, {replica: urgentReplica{}}, {}}
 	for i := range results {
-		results[i].TopicPartition = cluster.TopicPartition{Partition: int32(i)}
+		results[i].TopicPartition = metadata.TopicPartition{Partition: int32(i)}
 	}
 	var served [3]int
 	for range 2 * (maxUrgentResponses + 1) {

@@ -38,15 +38,15 @@ type shareSession struct {
 
 	epoch int32             // of the next request
 	order []*sharePartition // in which they were added
-	byKey map[cluster.TopicPartition]*sharePartition
+	byKey map[metadata.TopicPartition]*sharePartition
 	// forgotten are partitions that the member no longer fetches but may have acquired records of.
 	// Those are released at the end of the session.
-	forgotten map[cluster.TopicPartition]struct{}
+	forgotten map[metadata.TopicPartition]struct{}
 }
 
 // sharePartition is a partition that a session fetches.
 type sharePartition struct {
-	cluster.TopicPartition // with the topic id that clients use
+	metadata.TopicPartition // with the topic id that clients use
 
 	unnamed   bool  // no response has named it yet, so the next one must
 	lastError int16 // in the last response that named it
@@ -58,15 +58,15 @@ func (s *shareSession) size() int { return len(s.order) + len(s.forgotten) }
 
 // knowsAny says whether the member fetches one of the partitions in this session, or may have
 // acquired records of it.
-func (s *shareSession) knowsAny(partitions []cluster.TopicPartition) bool {
-	return slices.ContainsFunc(partitions, func(p cluster.TopicPartition) bool {
+func (s *shareSession) knowsAny(partitions []metadata.TopicPartition) bool {
+	return slices.ContainsFunc(partitions, func(p metadata.TopicPartition) bool {
 		_, forgotten := s.forgotten[p]
 		return forgotten || s.byKey[p] != nil
 	})
 }
 
 // add adds partitions to fetch. Those that the session already fetches stay as they are.
-func (s *shareSession) add(partitions []cluster.TopicPartition) {
+func (s *shareSession) add(partitions []metadata.TopicPartition) {
 	for _, key := range partitions {
 		if s.byKey[key] != nil {
 			continue
@@ -86,7 +86,7 @@ func (s *shareSession) forget(req *kmsg.ShareFetchRequest) {
 	}
 	for _, t := range req.ForgottenTopicsData {
 		for _, number := range t.Partitions {
-			key := cluster.TopicPartition{Topic: t.TopicID, Partition: number}
+			key := metadata.TopicPartition{Topic: t.TopicID, Partition: number}
 			p := s.byKey[key]
 			delete(s.byKey, key)
 			if p != nil && p.acquired {
@@ -111,24 +111,26 @@ func (s *shareSession) inherit(previous *shareSession) {
 }
 
 // keepAcquired remembers that the member may have acquired records of a partition.
-func (s *shareSession) keepAcquired(key cluster.TopicPartition) {
+func (s *shareSession) keepAcquired(key metadata.TopicPartition) {
 	if p := s.byKey[key]; p != nil {
 		p.acquired = true
 		return
 	}
 	if s.forgotten == nil {
-		s.forgotten = make(map[cluster.TopicPartition]struct{})
+		s.forgotten = make(map[metadata.TopicPartition]struct{})
 	}
 	s.forgotten[key] = struct{}{}
 }
 
 // requestedShares returns the partitions that a ShareFetch request names.
-func requestedShares(req *kmsg.ShareFetchRequest) []cluster.TopicPartition {
-	var partitions []cluster.TopicPartition
+func requestedShares(req *kmsg.ShareFetchRequest) []metadata.TopicPartition {
+	var partitions []metadata.TopicPartition
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {
-			partitions = append(partitions, cluster.TopicPartition{Topic: t.TopicID, Partition: t.Partitions[j].Partition})
+			partitions = append(
+				partitions, metadata.TopicPartition{Topic: t.TopicID, Partition: t.Partitions[j].Partition},
+			)
 		}
 	}
 	return partitions
@@ -144,7 +146,7 @@ type shareContext struct {
 
 // shareTarget is a partition of a session, with the error in the last response that named it.
 type shareTarget struct {
-	cluster.TopicPartition
+	metadata.TopicPartition
 
 	lastError int16
 }

@@ -59,7 +59,7 @@ type shareOpener struct {
 }
 
 // weight returns how much a new session counts against the limit on partitions.
-func (by shareOpener) weight(partitions []cluster.TopicPartition) int {
+func (by shareOpener) weight(partitions []metadata.TopicPartition) int {
 	if by.owner.direct {
 		return len(partitions) + directWeight
 	}
@@ -71,7 +71,7 @@ func (by shareOpener) weight(partitions []cluster.TopicPartition) int {
 type endedShareSession struct {
 	shareKey
 
-	partitions []cluster.TopicPartition
+	partitions []metadata.TopicPartition
 }
 
 // open applies a ShareFetch request to its session and returns the session. A request with the
@@ -116,7 +116,7 @@ func (s *shareSessionCache) open(
 // 1.22.0 sends acknowledgements on one of their own. If the member has several sessions, the
 // request belongs to the session that knows the partitions.
 func (s *shareSessionCache) acknowledge(
-	owner *Session, key shareKey, epoch int32, partitions []cluster.TopicPartition,
+	owner *Session, key shareKey, epoch int32, partitions []metadata.TopicPartition,
 ) (*shareContext, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -171,7 +171,7 @@ func (s *shareSessionCache) clientOf(key shareKey) (_ Client, ok bool) {
 //
 // The caller holds s.mu.
 func (s *shareSessionCache) openNew(
-	by shareOpener, key shareKey, partitions []cluster.TopicPartition,
+	by shareOpener, key shareKey, partitions []metadata.TopicPartition,
 ) (session *shareSession, ended []*endedShareSession, err error) {
 	if !s.partitions.Fits(by.user, int64(by.weight(partitions))) {
 		ended = s.endAbandoned()
@@ -219,7 +219,7 @@ func (s *shareSessionCache) endAbandoned() (ended []*endedShareSession) {
 
 // create opens a session with partitions. The caller holds s.mu.
 func (s *shareSessionCache) create(
-	by shareOpener, key shareKey, partitions []cluster.TopicPartition,
+	by shareOpener, key shareKey, partitions []metadata.TopicPartition,
 ) (*shareSession, error) {
 	owner, err := by.owner, checkShareLimit(s.partitions, by.user, by.weight(partitions))
 	if err == nil && !owner.direct {
@@ -230,7 +230,7 @@ func (s *shareSessionCache) create(
 	}
 	session := &shareSession{
 		shareKey: key, owner: owner, user: by.user, client: by.client, ended: make(chan struct{}),
-		byKey: make(map[cluster.TopicPartition]*sharePartition, len(partitions)), idleSince: s.limits.now(),
+		byKey: make(map[metadata.TopicPartition]*sharePartition, len(partitions)), idleSince: s.limits.now(),
 	}
 	s.resize(session, func() { session.add(partitions) })
 	s.sessions[key] = append(s.sessions[key], session)
@@ -283,8 +283,8 @@ func (s *shareSessionCache) end(session *shareSession) *endedShareSession {
 	s.count(session, -1)
 	s.partitions.Add(session.user, -int64(session.size()))
 	close(session.ended)
-	e := &endedShareSession{shareKey: session.shareKey, partitions: make([]cluster.TopicPartition, 0, session.size())}
-	add := func(p cluster.TopicPartition) {
+	e := &endedShareSession{shareKey: session.shareKey, partitions: make([]metadata.TopicPartition, 0, session.size())}
+	add := func(p metadata.TopicPartition) {
 		if !slices.ContainsFunc(others, func(other *shareSession) bool { return other.byKey[p] != nil }) {
 			e.partitions = append(e.partitions, p)
 		}

@@ -41,7 +41,7 @@ func (c *shareContext) backlogMoves(version int64, now time.Time) bool {
 
 // followedBacklog adds up Engine.FollowedBacklog for all partitions of the session's topics.
 func (f *shareFetching) followedBacklog() (version int64) {
-	img, seen := f.broker.Metadata.Image(), map[cluster.TopicID]bool{}
+	img, seen := f.broker.Metadata.Image(), map[metadata.TopicID]bool{}
 	for _, p := range f.context.partitions {
 		if seen[p.Topic] {
 			continue

@@ -47,14 +47,14 @@ func bindingsFor(by *acl.Authorizer, who acl.Principal) (found []acl.Binding) {
 	return found
 }
 
-// credentials are the parts of a cluster.Image that decide a login.
+// credentials are the parts of a metadata.Image that decide a login.
 type credentials struct {
 	version uint64
-	scram   map[string]map[int8]cluster.SCRAMCredential
-	tokens  map[string]cluster.DelegationToken
+	scram   map[string]map[int8]metadata.SCRAMCredential
+	tokens  map[string]metadata.DelegationToken
 }
 
-func credentialsIn(img *cluster.Image) credentials {
+func credentialsIn(img *metadata.Image) credentials {
 	return credentials{version: img.Version, scram: img.SCRAM, tokens: img.Tokens}
 }
 

@@ -19,14 +19,14 @@ import (
 func TestFailedLoginWaitsForTheLatestCredentials(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		change func(*cluster.Image)
+		change func(*metadata.Image)
 		stale  bool
 	}{
-		{"other metadata", func(*cluster.Image) {}, false},
-		{"another user", func(img *cluster.Image) { delete(img.SCRAM, "grace") }, false},
-		{"another token", func(img *cluster.Image) { delete(img.Tokens, "id") }, false},
-		{"the user", func(img *cluster.Image) { img.SCRAM["newcomer"] = img.SCRAM["ada"] }, true},
-		{"the token", func(img *cluster.Image) { img.Tokens["newcomer"] = img.Tokens["id"] }, true},
+		{"other metadata", func(*metadata.Image) {}, false},
+		{"another user", func(img *metadata.Image) { delete(img.SCRAM, "grace") }, false},
+		{"another token", func(img *metadata.Image) { delete(img.Tokens, "id") }, false},
+		{"the user", func(img *metadata.Image) { img.SCRAM["newcomer"] = img.SCRAM["ada"] }, true},
+		{"the token", func(img *metadata.Image) { img.Tokens["newcomer"] = img.Tokens["id"] }, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newSASLWorld(t)

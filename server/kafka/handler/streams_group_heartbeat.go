@@ -32,9 +32,9 @@ func checkTopicsOf(t *kmsg.StreamsGroupHeartbeatRequestTopology) string {
 	check := func(name string) {
 		switch {
 		case seen[name]:
-		case cluster.ReservedTopic(name):
+		case metadata.ReservedTopic(name):
 			prohibited = append(prohibited, name)
-		case cluster.ValidateTopicName(name) != nil:
+		case metadata.ValidateTopicName(name) != nil:
 			invalid = append(invalid, name)
 		}
 		seen[name] = true

@@ -13,14 +13,14 @@ func TestStreamsGroupNeedsItsFeature(t *testing.T) {
 	w := newWorld(t)
 	describe := kmsg.NewPtrStreamsGroupDescribeRequest()
 	describe.Groups = []string{"g"}
-	w.image.Features = map[string]int16{cluster.FeatureStreams: 0}
+	w.image.Features = map[string]int16{metadata.FeatureStreams: 0}
 	if r := ask[*kmsg.StreamsGroupHeartbeatResponse](w, kmsg.NewPtrStreamsGroupHeartbeatRequest()); r.ErrorCode != kerr.UnsupportedVersion.Code {
 		t.Errorf("%+v", r)
 	}
 	if r := ask[*kmsg.StreamsGroupDescribeResponse](w, describe); len(r.Groups) != 1 || r.Groups[0].ErrorCode != kerr.UnsupportedVersion.Code {
 		t.Errorf("%+v", r)
 	}
-	w.image.Features = map[string]int16{cluster.FeatureStreams: 1}
+	w.image.Features = map[string]int16{metadata.FeatureStreams: 1}
 	if r := ask[*kmsg.StreamsGroupHeartbeatResponse](w, kmsg.NewPtrStreamsGroupHeartbeatRequest()); r.ErrorCode != 0 {
 		t.Errorf("%+v", r)
 	}
@@ -29,7 +29,7 @@ func TestStreamsGroupNeedsItsFeature(t *testing.T) {
 // TestStreamsTopicNames: a topology cannot name internal topics of Kafka or invalid ones.
 func TestStreamsTopicNames(t *testing.T) {
 	w := newWorld(t)
-	w.image.Features = map[string]int16{cluster.FeatureStreams: 1}
+	w.image.Features = map[string]int16{metadata.FeatureStreams: 1}
 	for topic, want := range map[string]string{
 		"t":                  "",
 		"__consumer_offsets": "Use of Kafka internal topics __consumer_offsets in a Kafka Streams topology is prohibited.",

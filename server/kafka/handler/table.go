@@ -49,7 +49,7 @@ func apis() []api { //nolint:funlen // a table: a row for each API
 	const (
 		describe, alter               = kmsg.ACLOperationDescribe, kmsg.ACLOperationAlter
 		describeConfigs, alterConfigs = kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs
-		consumers, shares, streams    = cluster.FeatureGroup, cluster.FeatureShare, cluster.FeatureStreams
+		consumers, shares, streams    = metadata.FeatureGroup, metadata.FeatureShare, metadata.FeatureStreams
 
 		anywhere, leaders, everybody = facts.AnyBroker, facts.Leaders, facts.Everybody
 		ofGroup, ofTxn, coordinators = facts.GroupCoordinator, facts.TransactionCoordinator, facts.Coordinators

@@ -11,7 +11,7 @@ import (
 )
 
 // trace returns a batch whose records may get spans; nil if there are no traces.
-func (p *producing) trace(t *cluster.Topic, rp *kmsg.ProduceRequestTopicPartition) *trace.Batch {
+func (p *producing) trace(t *metadata.Topic, rp *kmsg.ProduceRequestTopicPartition) *trace.Batch {
 	at := trace.Partition{Topic: t.Name, ID: t.ID, Partition: rp.Partition}
 	return p.broker.Tracer.Produce(at, p.clientID, rp.Records, p.began)
 }

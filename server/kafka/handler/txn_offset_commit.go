@@ -20,7 +20,7 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, r *Request, req *kmsg.TxnO
 		if b.Transactions == nil {
 			return kerr.CoordinatorNotAvailable
 		}
-		part := []cluster.TopicPartition{{Topic: cluster.CoordinatorTopic, Partition: shard}}
+		part := []metadata.TopicPartition{{Topic: metadata.CoordinatorTopic, Partition: shard}}
 		return b.Transactions.AddPartitions(ctx, req.TransactionalID, req.ProducerID, req.ProducerEpoch, part,
 			req.Version < txnCommitImplicit)[0]
 	}

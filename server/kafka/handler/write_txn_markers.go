@@ -48,7 +48,7 @@ func (b *Broker) writeTxnMarkers(ctx context.Context, _ *Request, req *kmsg.Writ
 				sp.Default()
 				sp.Partition, sp.ErrorCode = p, errorCode(err)
 				if err == nil {
-					markers = append(markers, TransactionMarker{cluster.TopicPartition{Topic: id, Partition: p}, m})
+					markers = append(markers, TransactionMarker{metadata.TopicPartition{Topic: id, Partition: p}, m})
 					codes = append(codes, &sp.ErrorCode)
 				}
 			}
@@ -69,10 +69,10 @@ func (b *Broker) writeTxnMarkers(ctx context.Context, _ *Request, req *kmsg.Writ
 }
 
 // markedTopic returns the id under which transactions know a topic.
-func markedTopic(img *cluster.Image, name string) (cluster.TopicID, error) {
+func markedTopic(img *metadata.Image, name string) (metadata.TopicID, error) {
 	t, err := topicNamed(img, name)
 	if err != nil {
-		return cluster.TopicID{}, err
+		return metadata.TopicID{}, err
 	}
 	return t.ID, nil
 }

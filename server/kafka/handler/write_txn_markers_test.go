@@ -41,12 +41,12 @@ func TestWriteTxnMarkers(t *testing.T) {
 	}
 	m := partition.Marker{ProducerID: 5, ProducerEpoch: 3, CoordinatorEpoch: 9, Commit: true, TransactionVersion: 2}
 	want := []TransactionMarker{
-		{cluster.TopicPartition{Topic: idT, Partition: 0}, m}, {cluster.TopicPartition{Topic: idT, Partition: 1}, m},
+		{metadata.TopicPartition{Topic: idT, Partition: 0}, m}, {metadata.TopicPartition{Topic: idT, Partition: 1}, m},
 	}
 	if !reflect.DeepEqual(w.markers, want) {
 		t.Errorf("wrote %+v", w.markers)
 	}
-	if id, err := markedTopic(w.image, "__consumer_offsets"); err != nil || id != cluster.CoordinatorTopic {
+	if id, err := markedTopic(w.image, "__consumer_offsets"); err != nil || id != metadata.CoordinatorTopic {
 		t.Errorf("the offsets' topic is %v, %v", id, err)
 	}
 }

@@ -43,10 +43,10 @@ func TestMute(t *testing.T) {
 // does not read from it for that time.
 func TestThrottledConnection(t *testing.T) {
 	b := newFakeBroker()
-	e := cluster.QuotaEntity{User: cluster.QuotaName{Match: cluster.QuotaNamed, Name: "ANONYMOUS"}}
+	e := metadata.QuotaEntity{User: metadata.QuotaName{Match: metadata.QuotaNamed, Name: "ANONYMOUS"}}
 	req := produceRequest(-1, 10)
 	size := float64(len(encode(req, 1)) - 4)
-	b.image.Quotas[e] = map[string]float64{cluster.QuotaProduceRate: size / 10.1}
+	b.image.Quotas[e] = map[string]float64{metadata.QuotaProduceRate: size / 10.1}
 	_, address, _ := serve(t, b, nil)
 	c := dial(t, address)
 	c.send(1, req)
@@ -143,8 +143,8 @@ func TestPace(t *testing.T) {
 // TestTooManyConnections: connections of an address above its quota are closed without an answer.
 func TestTooManyConnections(t *testing.T) {
 	b := newFakeBroker()
-	e := cluster.QuotaEntity{IP: cluster.QuotaName{Match: cluster.QuotaDefault}}
-	b.image.Quotas[e] = map[string]float64{cluster.QuotaConnectionRate: 0.2} // 2 at once; the third exceeds the quota
+	e := metadata.QuotaEntity{IP: metadata.QuotaName{Match: metadata.QuotaDefault}}
+	b.image.Quotas[e] = map[string]float64{metadata.QuotaConnectionRate: 0.2} // 2 at once; the third exceeds the quota
 	l, address, _ := serve(t, b, nil)
 	for i := range 3 {
 		c := dial(t, address)

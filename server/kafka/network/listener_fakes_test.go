@@ -33,7 +33,7 @@ import (
 // loopback.
 type fakeBroker struct {
 	handler.OffsetsTopic // not used
-	image                *cluster.Image
+	image                *metadata.Image
 	file                 vfs.File // content of all fetch responses
 	fileSize             int64
 	onWatch              func()
@@ -47,26 +47,29 @@ type fakeBroker struct {
 	corrupted int // batches whose bytes changed before they were settled
 }
 
-var topicT = cluster.TopicID{1}
+var topicT = metadata.TopicID{1}
 
 func newFakeBroker() *fakeBroker {
-	b := &fakeBroker{image: cluster.NewImage(), unwatch: make(chan struct{}, 16), released: make(chan string, 16), onWatch: func() {}}
-	b.image.Features = map[string]int16{cluster.FeatureShare: 1}
-	t := &cluster.Topic{ID: topicT, Name: "t", Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1}}}}
+	b := &fakeBroker{
+		image: metadata.NewImage(), unwatch: make(chan struct{}, 16), released: make(chan string, 16),
+		onWatch: func() {},
+	}
+	b.image.Features = map[string]int16{metadata.FeatureShare: 1}
+	t := &metadata.Topic{ID: topicT, Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}}}
 	b.image.Topics[topicT], b.image.TopicsByName["t"] = t, t
-	b.image.Brokers[1] = cluster.Broker{ID: 1, Host: "localhost", Port: 9092}
+	b.image.Brokers[1] = metadata.Broker{ID: 1, Host: "localhost", Port: 9092}
 	return b
 }
 
-func (b *fakeBroker) Image() *cluster.Image { return b.image }
-func (b *fakeBroker) Leader(cluster.TopicID, int32) raft.Leadership {
+func (b *fakeBroker) Image() *metadata.Image { return b.image }
+func (b *fakeBroker) Leader(metadata.TopicID, int32) raft.Leadership {
 	return raft.Leadership{Leader: 1, Epoch: 1, Ready: true}
 }
 func (b *fakeBroker) Alive(raft.NodeID) bool { return true }
 
-func (*fakeBroker) InService(raft.NodeID, cluster.TopicID, int32) bool { return true }
-func (*fakeBroker) InSync(raft.NodeID, cluster.TopicID, int32) bool    { return true }
-func (b *fakeBroker) Controller() raft.NodeID                          { return 1 }
+func (*fakeBroker) InService(raft.NodeID, metadata.TopicID, int32) bool { return true }
+func (*fakeBroker) InSync(raft.NodeID, metadata.TopicID, int32) bool    { return true }
+func (b *fakeBroker) Controller() raft.NodeID                           { return 1 }
 func (b *fakeBroker) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
 	return nil, errors.New("no controller")
 }
@@ -85,8 +88,8 @@ func (b *fakeBroker) Handle(ctx context.Context, _ handler.Client, req kmsg.Requ
 }
 func (b *fakeBroker) Shard(string) int32 { return 0 }
 
-func (b *fakeBroker) Get(cluster.TopicID, int32) (handler.Replica, error) { return b, nil }
-func (b *fakeBroker) NewWaiter(int64, bool) handler.Waiter                { return make(fakeWaiter) }
+func (b *fakeBroker) Get(metadata.TopicID, int32) (handler.Replica, error) { return b, nil }
+func (b *fakeBroker) NewWaiter(int64, bool) handler.Waiter                 { return make(fakeWaiter) }
 
 func (b *fakeBroker) ResetWaiter(handler.Waiter, int64, bool) {}
 
@@ -229,7 +232,7 @@ func (b *fakeBroker) CommitTransactional(
 	return req.ResponseKind()
 }
 
-func (b *fakeBroker) Size(cluster.TopicID, int32) (int64, bool) { return b.fileSize, true }
+func (b *fakeBroker) Size(metadata.TopicID, int32) (int64, bool) { return b.fileSize, true }
 
 // serve opens a listener for b on loopback, and shuts it down at the end of the test.
 func newListener(t testing.TB, b *fakeBroker, change func(*ListenerConfig)) (*Listener, *logs) {
@@ -242,7 +245,7 @@ func newListener(t testing.TB, b *fakeBroker, change func(*ListenerConfig)) (*Li
 	defaults := config.Default()
 	d := handler.NewDispatcher(&handler.Broker{
 		Node: 1, Metadata: b, Controller: b, Coordinator: b, Partitions: b, FetchMaxBytes: 55 << 20, FetchSessions: 1000,
-		ShareSessions: 1000, Configs: cluster.NewResolver(&defaults),
+		ShareSessions: 1000, Configs: metadata.NewResolver(&defaults),
 	})
 	l, err := NewListener(c, d, slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	if err != nil {

@@ -29,7 +29,7 @@ type Partition struct {
 
 // replica has the methods of partition.Partition that only read.
 type replica interface {
-	TopicPartition() cluster.TopicPartition
+	TopicPartition() metadata.TopicPartition
 	Leadership() raft.Leadership
 	Leads() bool
 	Offsets() (start, hw, end log.Offset)

@@ -35,12 +35,12 @@ func newQueue(t *testing.T, files *log.OpenFiles) (*partition.Manager, *partitio
 	must(t, err)
 	m, err := partition.NewManager(partition.ManagerConfig{
 		Node: 1, Dir: "data", FS: vfs.NewMem(), OpenFiles: files, Syncer: raft.NewSyncer(1), Host: host,
-		Resolver: cluster.NewResolver(&c), Logger: logger, Now: time.Now, RetentionCheck: time.Minute,
+		Resolver: metadata.NewResolver(&c), Logger: logger, Now: time.Now, RetentionCheck: time.Minute,
 	})
 	must(t, err)
 	t.Cleanup(func() { must(t, errors.Join(m.Close(), host.Close())) })
-	image, topic := cluster.NewImage(), &cluster.Topic{
-		ID: cluster.TopicID{7}, Name: queue, Partitions: []cluster.Partition{{Replicas: []raft.NodeID{1}}},
+	image, topic := metadata.NewImage(), &metadata.Topic{
+		ID: metadata.TopicID{7}, Name: queue, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}},
 		Configs: map[string]string{"cleanup.policy": "ack", "internal.segment.bytes": "1024"},
 	}
 	image.Topics[topic.ID], image.TopicsByName[topic.Name] = topic, topic

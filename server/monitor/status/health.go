@@ -79,7 +79,7 @@ func dated(h protocol.Health, now time.Time) protocol.Health {
 
 // archiveHealth returns nil if neither this node nor its cluster has an archive.
 func (n *Node) archiveHealth() *protocol.ArchiveHealth {
-	if n.config.Archive == nil && n.image().Feature(cluster.FeatureArchive) == 0 {
+	if n.config.Archive == nil && n.image().Feature(metadata.FeatureArchive) == 0 {
 		return nil
 	}
 	status := n.config.Archive.Status()

@@ -101,7 +101,7 @@ func droppedAt(entry routing.Entry, l routing.Link) string {
 }
 
 // deadEnd returns the reason why a dead-letter or alternate exchange can route no message, or "".
-func deadEnd(image *cluster.Image, entry routing.Entry, to routing.Name) string {
+func deadEnd(image *metadata.Image, entry routing.Entry, to routing.Name) string {
 	if _, isBinding := entry.(*routing.Binding); isBinding || to.Name == "" {
 		return ""
 	}
@@ -127,6 +127,6 @@ func deadEnd(image *cluster.Image, entry routing.Entry, to routing.Name) string 
 
 // isExclusive says whether a topic is an exclusive queue. It ends with its node, so its partition
 // does not count for the cluster's health.
-func isExclusive(image *cluster.Image, t *cluster.Topic) bool {
+func isExclusive(image *metadata.Image, t *metadata.Topic) bool {
 	return image.Routing.Queue(t.Name).IsExclusive()
 }

@@ -153,7 +153,7 @@ func (n *Node) leaderless() map[string]int {
 
 // lacksReplica says whether a replica of a partition that this node leads does not work, or is
 // behind.
-func (n *Node) lacksReplica(image *cluster.Image, p observe.Partition) bool {
+func (n *Node) lacksReplica(image *metadata.Image, p observe.Partition) bool {
 	assigned, _ := image.Partition(p.ID.Topic, p.ID.Partition)
 	return slices.ContainsFunc(assigned.Replicas, func(node raft.NodeID) bool {
 		return node != n.id && !n.config.Leaders.InSync(node, p.ID.Topic, p.ID.Partition)

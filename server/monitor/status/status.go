@@ -50,8 +50,8 @@ type Config struct {
 
 	// The cluster.
 	Host     *raft.Host
-	Machine  *cluster.Machine
-	Resolver *cluster.Resolver
+	Machine  *metadata.Machine
+	Resolver *metadata.Resolver
 	Nodes    *nodes.Table
 	Peers    *peer.Peers
 	Trusted  bool // other nodes may ask for this node's clients
@@ -79,7 +79,7 @@ type Config struct {
 	SQSHandler      *sqs.Handler       // likewise
 	Registry        *httpserver.Server // likewise
 	RegistryCalls   func() map[string]int64
-	AMQP            *amqpserver.Server
+	AMQP            *amqp.Server
 }
 
 // Node is the status of one broker.
@@ -106,6 +106,6 @@ const syncsInterval = time.Minute
 // Run forgets old times of fsyncs until ctx ends.
 func (n *Node) Run(ctx context.Context) { timers.Every(ctx, syncsInterval, n.syncs.Mark) }
 
-func (n *Node) image() *cluster.Image { return n.config.Machine.Image() }
+func (n *Node) image() *metadata.Image { return n.config.Machine.Image() }
 
 func (n *Node) diskCondition() nodestate.Condition { return n.config.Nodes.Disk(n.id, time.Now()) }

@@ -9,9 +9,9 @@ import (
 )
 
 func TestTopicsWithoutFsyncAreNamed(t *testing.T) {
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	for i, name := range []string{"default", "1", "10000"} {
-		topic := &cluster.Topic{ID: cluster.TopicID{byte(i)}, Name: name}
+		topic := &metadata.Topic{ID: metadata.TopicID{byte(i)}, Name: name}
 		if i > 0 {
 			topic.Configs = map[string]string{"flush.messages": name}
 		}
@@ -20,7 +20,7 @@ func TestTopicsWithoutFsyncAreNamed(t *testing.T) {
 	for setting, want := range map[int64]string{1: "10000", 2: "10000, default"} {
 		c := config.Default()
 		c.FlushMessages = setting
-		s := &Node{config: Config{Resolver: cluster.NewResolver(&c)}}
+		s := &Node{config: Config{Resolver: metadata.NewResolver(&c)}}
 		if got := nameSome(s.unsyncedTopics(image)); got != want {
 			t.Errorf("with the default %d: %q, want %q", setting, got, want)
 		}

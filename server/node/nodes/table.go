@@ -32,7 +32,7 @@ type Table struct {
 	self     raft.NodeID
 	links    Links
 	metadata Metadata
-	image    func() *cluster.Image
+	image    func() *metadata.Image
 
 	changing sync.Mutex // held while state is replaced
 	state    atomic.Pointer[state]
@@ -80,7 +80,7 @@ type history struct {
 }
 
 // NewTable returns a Table without reports. A Reporter fills it.
-func NewTable(links Links, metadata Metadata, image func() *cluster.Image) *Table {
+func NewTable(links Links, metadata Metadata, image func() *metadata.Image) *Table {
 	t := &Table{self: links.Node(), links: links, metadata: metadata, image: image}
 	own := &row{Report: Report{version: version{links.Incarnation(t.self), 1}}}
 	t.state.Store(&state{rows: map[raft.NodeID]*row{t.self: own}})

@@ -25,8 +25,8 @@ const fileName = "protections.json"
 
 // stored is the content of that file.
 type stored struct {
-	Node    cluster.Settings `json:"node"` // as the node has declared them last
-	Cluster cluster.Settings `json:"cluster"`
+	Node    metadata.Settings `json:"node"` // as the node has declared them last
+	Cluster metadata.Settings `json:"cluster"`
 	// Opened says that the node has had secure: false at some start.
 	Opened bool `json:"opened,omitzero"`
 	// TLS names the tlsSettings that the node has had at its last start.
@@ -38,11 +38,11 @@ type stored struct {
 // Node has the protections of one process.
 type Node struct {
 	// Declared are the protections that the node declares to its cluster.
-	Declared cluster.Settings
+	Declared metadata.Settings
 
 	fs       vfs.FS
 	config   config.Config // as it runs
-	inEffect cluster.Settings
+	inEffect metadata.Settings
 	opened   bool
 	tls      []string
 	pending  map[string]jsontext.Value
@@ -68,16 +68,16 @@ func Open(fsys vfs.FS, c *config.Config) (*Node, error) {
 			return nil, fmt.Errorf("%s is damaged: %w. Delete it, and start the node with all its settings", path, err)
 		}
 	}
-	if _, decided := before.Cluster[cluster.SettingLogin]; !decided && !before.Opened {
+	if _, decided := before.Cluster[metadata.SettingLogin]; !decided && !before.Opened {
 		// An earlier release may have made the directory secure.
 		if hasCA, _ := fsys.Exists(clusterca.In(c.DataDir).CAFile()); hasCA {
 			before.Node = maps.Collect(maps.All(before.Node))
-			before.Node[cluster.SettingSecure] = on
+			before.Node[metadata.SettingSecure] = on
 		}
 	}
 	n := &Node{Declared: declare(*c, before.Node), fs: fsys, pending: pendingOf(c), text: text}
 	n.inEffect = inEffect(n.Declared, before.Cluster)
-	n.opened = before.Opened || n.Declared.SaysOff(cluster.SettingSecure)
+	n.opened = before.Opened || n.Declared.SaysOff(metadata.SettingSecure)
 	if err := apply(c, n.Declared, n.inEffect); err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func Open(fsys vfs.FS, c *config.Config) (*Node, error) {
 var ErrChanged = errors.New("the node must start again to follow the settings of its cluster")
 
 // Start is Follow for the first image that has this process's registration. It may also return ErrUndecided.
-func (n *Node) Start(image *cluster.Image) error {
+func (n *Node) Start(image *metadata.Image) error {
 	if err := n.checkUndecided(image); err != nil {
 		return err
 	}
@@ -102,13 +102,13 @@ func (n *Node) Start(image *cluster.Image) error {
 
 // Follow stores the protections of an image that has this process's registration. The error is ErrChanged if
 // the node must not go on as it is.
-func (n *Node) Follow(image *cluster.Image) error {
+func (n *Node) Follow(image *metadata.Image) error {
 	return n.store(image.Settings[raft.NoNode], !image.Remembers())
 }
 
 // Join is Follow for the settings of a cluster that the node is about to join. A node that cannot follow them
 // must not register, or it would get replicas that it never opens.
-func (n *Node) Join(ofCluster cluster.Settings) error {
+func (n *Node) Join(ofCluster metadata.Settings) error {
 	// A refusal stores nothing, because the node may have been sent to the wrong cluster.
 	if err := apply(new(n.config), n.Declared, inEffect(n.Declared, ofCluster)); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (n *Node) Join(ofCluster cluster.Settings) error {
 }
 
 // store writes the file if it changes. pending says that the cluster does not have this node's settings yet.
-func (n *Node) store(ofCluster cluster.Settings, pending bool) error {
+func (n *Node) store(ofCluster metadata.Settings, pending bool) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	next := stored{Node: n.Declared, Cluster: only(ofCluster), Opened: n.opened, TLS: n.tls}
@@ -139,7 +139,7 @@ func (n *Node) store(ofCluster cluster.Settings, pending bool) error {
 
 // Watch calls Follow for each new image. It returns the first ErrChanged, or nil when ctx ends. If the file
 // cannot be written, the node keeps its protections, and tries again with the next image.
-func (n *Node) Watch(ctx context.Context, watch func() (*cluster.Image, <-chan struct{})) error {
+func (n *Node) Watch(ctx context.Context, watch func() (*metadata.Image, <-chan struct{})) error {
 	for {
 		image, changed := watch()
 		if err := n.Follow(image); errors.Is(err, ErrChanged) {
@@ -157,17 +157,17 @@ func (n *Node) Watch(ctx context.Context, watch func() (*cluster.Image, <-chan s
 // whether that is intended. Earlier releases and their backups have not stored the protections.
 var ErrUndecided = errors.New("this cluster may have been closed to strangers")
 
-func (n *Node) checkUndecided(image *cluster.Image) error {
+func (n *Node) checkUndecided(image *metadata.Image) error {
 	undecided := func(name string) bool {
 		_, declared := n.Declared[name]
 		_, decided := image.Settings[raft.NoNode][name]
 		return !declared && !decided && !n.opened
 	}
 	switch c := &n.config; {
-	case len(image.SCRAM) > 0 && !c.HasLogins() && undecided(cluster.SettingLogin):
+	case len(image.SCRAM) > 0 && !c.HasLogins() && undecided(metadata.SettingLogin):
 		return fmt.Errorf("%w: it has users, but this node asks for no login. Start it with secure or "+
 			"sasl-mechanisms. %s", ErrUndecided, openRemedy)
-	case image.ACLs.Len() > 0 && !c.Secure && !c.Authorize && undecided(cluster.SettingAuthorize):
+	case image.ACLs.Len() > 0 && !c.Secure && !c.Authorize && undecided(metadata.SettingAuthorize):
 		return fmt.Errorf("%w: it has ACLs, but this node would ignore them. Start it with secure or authorize. %s",
 			ErrUndecided, openRemedy)
 	}
@@ -176,7 +176,7 @@ func (n *Node) checkUndecided(image *cluster.Image) error {
 
 // Restore gives a restored data directory the protections of its metadata. The restore has checked
 // the retention with the settings in c. So the directory remembers those until the node has declared them.
-func Restore(fsys vfs.FS, c *config.Config, image *cluster.Image) error {
+func Restore(fsys vfs.FS, c *config.Config, image *metadata.Image) error {
 	n := Node{Declared: declare(*c, nil), fs: fsys, config: *c, pending: pendingOf(c)}
 	n.inEffect = inEffect(n.Declared, image.Settings[raft.NoNode])
 	return n.store(image.Settings[raft.NoNode], true)

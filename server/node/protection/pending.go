@@ -9,14 +9,14 @@ import (
 	"balsa/server/metadata"
 )
 
-// A node remembers its own cluster settings until its cluster does: below cluster.ReleaseLevel, and between a
+// A node remembers its own cluster settings until its cluster does: below metadata.ReleaseLevel, and between a
 // restore and the first start.
 
 // pendingOf returns the cluster settings that a configuration sets, except the protections.
 func pendingOf(c *config.Config) map[string]jsontext.Value {
 	pending := map[string]jsontext.Value{}
 	for _, field := range config.Fields() {
-		if name := field.Tag.Get("yaml"); cluster.IsClusterSetting(name) && c.Sets(name) {
+		if name := field.Tag.Get("yaml"); metadata.IsClusterSetting(name) && c.Sets(name) {
 			value := reflect.ValueOf(c).Elem().FieldByIndex(field.Index).Interface()
 			pending[name], _ = json.Marshal(value) //nolint:errchkjson // numbers, texts and lists of texts
 		}

@@ -29,9 +29,9 @@ type protection struct {
 }
 
 var protections = []protection{
-	flag(cluster.SettingSecure, func(c *config.Config) *bool { return &c.Secure }),
-	flag(cluster.SettingAuthorize, func(c *config.Config) *bool { return &c.Authorize }),
-	flag(cluster.SettingBackup, func(c *config.Config) *bool { return &c.Backup }),
+	flag(metadata.SettingSecure, func(c *config.Config) *bool { return &c.Secure }),
+	flag(metadata.SettingAuthorize, func(c *config.Config) *bool { return &c.Authorize }),
+	flag(metadata.SettingBackup, func(c *config.Config) *bool { return &c.Backup }),
 	flag("console-read-only", func(c *config.Config) *bool { return &c.ConsoleReadOnly }),
 	{
 		"oauth-issuer",
@@ -73,8 +73,8 @@ func Is(name string) bool {
 }
 
 // declare returns the protections that a node declares. It had the protections before at its last start.
-func declare(c config.Config, before cluster.Settings) cluster.Settings {
-	declared := cluster.Settings{}
+func declare(c config.Config, before metadata.Settings) metadata.Settings {
+	declared := metadata.Settings{}
 	for _, p := range protections {
 		if c.Sets(p.name) {
 			declared[p.name] = p.get(&c)
@@ -84,21 +84,21 @@ func declare(c config.Config, before cluster.Settings) cluster.Settings {
 		}
 	}
 	// A line that the configuration had while it asked for logins is no consent to their loss.
-	standing := before.SaysOff(cluster.SettingSecure) && before[cluster.SettingLogin] != ""
+	standing := before.SaysOff(metadata.SettingSecure) && before[metadata.SettingLogin] != ""
 	switch {
 	case asksForLogin(&c):
-		declared[cluster.SettingLogin] = on
-	case declared.SaysOff(cluster.SettingSecure) && !standing:
-		declared[cluster.SettingLogin] = ""
-	case before[cluster.SettingLogin] != "":
-		declared[cluster.SettingLogin] = on
+		declared[metadata.SettingLogin] = on
+	case declared.SaysOff(metadata.SettingSecure) && !standing:
+		declared[metadata.SettingLogin] = ""
+	case before[metadata.SettingLogin] != "":
+		declared[metadata.SettingLogin] = on
 	}
 	return declared
 }
 
 // inEffect returns the protections with which a node runs.
-func inEffect(declared, ofCluster cluster.Settings) cluster.Settings {
-	values := cluster.Settings{}
+func inEffect(declared, ofCluster metadata.Settings) metadata.Settings {
+	values := metadata.Settings{}
 	for _, name := range names() {
 		if value := cmp.Or(ofCluster[name], declared[name]); value != "" {
 			values[name] = value
@@ -108,7 +108,7 @@ func inEffect(declared, ofCluster cluster.Settings) cluster.Settings {
 }
 
 func names() []string {
-	all := []string{cluster.SettingLogin}
+	all := []string{metadata.SettingLogin}
 	for _, p := range protections {
 		all = append(all, p.name)
 	}
@@ -116,7 +116,7 @@ func names() []string {
 }
 
 // only returns the protections among some cluster settings.
-func only(settings cluster.Settings) cluster.Settings {
+func only(settings metadata.Settings) metadata.Settings {
 	kept, wanted := maps.Clone(settings), names()
 	maps.DeleteFunc(kept, func(name, _ string) bool { return !slices.Contains(wanted, name) })
 	return kept
@@ -132,22 +132,22 @@ var ErrNoArchive = errors.New("this cluster keeps a backup, but this node lacks 
 const openRemedy = "To open the cluster to everybody, set `secure: false` (--no-secure) on all nodes"
 
 // apply gives a configuration the protections that are in effect.
-func apply(c *config.Config, declared, values cluster.Settings) error {
+func apply(c *config.Config, declared, values metadata.Settings) error {
 	for _, p := range protections {
 		p.set(c, values[p.name])
 	}
 	if c.Backup && c.ArchiveLocation == "" {
-		if !declared.SaysOff(cluster.SettingBackup) {
+		if !declared.SaysOff(metadata.SettingBackup) {
 			return ErrNoArchive
 		}
 		c.Backup = false
 	}
-	if values[cluster.SettingLogin] == "" || asksForLogin(c) {
+	if values[metadata.SettingLogin] == "" || asksForLogin(c) {
 		return nil
 	}
-	if !declared.SaysOff(cluster.SettingLogin) {
+	if !declared.SaysOff(metadata.SettingLogin) {
 		remedy := openRemedy
-		if declared.SaysOff(cluster.SettingSecure) {
+		if declared.SaysOff(metadata.SettingSecure) {
 			remedy = "To open the cluster to everybody, delete " + fileName + " in the data directory of each node"
 		}
 		return fmt.Errorf("%w. Start it with the settings of the cluster: secure, sasl-mechanisms, tls-client-auth or "+

@@ -19,11 +19,11 @@ import (
 type machine struct {
 	*testing.T
 	fs    *vfs.Mem
-	image *cluster.Image
+	image *metadata.Image
 }
 
-func newMachine(t *testing.T, ofCluster cluster.Settings) *machine {
-	m := &machine{t, vfs.NewMem(), cluster.NewImage()}
+func newMachine(t *testing.T, ofCluster metadata.Settings) *machine {
+	m := &machine{t, vfs.NewMem(), metadata.NewImage()}
 	m.image.Settings[raft.NoNode] = ofCluster
 	if err := m.fs.MkdirAll(config.Default().DataDir); err != nil {
 		t.Fatal(err)
@@ -80,10 +80,10 @@ func TestNodeKeepsWhatItDoesNotSet(t *testing.T) {
 }
 
 func TestOneNodeCannotOpenItsCluster(t *testing.T) {
-	m := newMachine(t, cluster.Settings{"secure": on, "login": on})
+	m := newMachine(t, metadata.Settings{"secure": on, "login": on})
 	m.want(nil, isSecure) // it joins
 	m.want(notSecure, isSecure)
-	m.image.Settings[raft.NoNode] = cluster.Settings{"secure": "", "login": ""}
+	m.image.Settings[raft.NoNode] = metadata.Settings{"secure": "", "login": ""}
 	m.want(notSecure, isOpen)
 }
 
@@ -91,7 +91,7 @@ func TestLostLogin(t *testing.T) {
 	listeners := func(text string) func(*config.Config) {
 		return func(c *config.Config) { c.Listeners, _ = config.ParseListeners(text) }
 	}
-	m := newMachine(t, cluster.Settings{"login": on})
+	m := newMachine(t, metadata.Settings{"login": on})
 	m.want(scram, asksForLogin)
 	m.want(listeners("SASL_PLAINTEXT://:1 PLAINTEXT://localhost:2"), asksForLogin)
 	open := []func(*config.Config){
@@ -145,9 +145,9 @@ func TestLostTLSBesideSecureFalse(t *testing.T) {
 }
 
 func TestDataOfAnEarlierRelease(t *testing.T) {
-	for name, fill := range map[string]func(*cluster.Image){
-		"users": func(img *cluster.Image) { img.SCRAM["u"] = nil },
-		"ACLs":  func(img *cluster.Image) { img.ACLs = img.ACLs.With(acl.Binding{Name: "n", Host: "*"}) },
+	for name, fill := range map[string]func(*metadata.Image){
+		"users": func(img *metadata.Image) { img.SCRAM["u"] = nil },
+		"ACLs":  func(img *metadata.Image) { img.ACLs = img.ACLs.With(acl.Binding{Name: "n", Host: "*"}) },
 	} {
 		for _, said := range []struct {
 			change func(*config.Config)
@@ -167,7 +167,7 @@ func TestDataOfAnEarlierRelease(t *testing.T) {
 }
 
 func TestRestoredNodeStartsSecure(t *testing.T) {
-	m, c := newMachine(t, cluster.Settings{"secure": on, "login": on}), config.Default()
+	m, c := newMachine(t, metadata.Settings{"secure": on, "login": on}), config.Default()
 	if err := Restore(m.fs, &c, m.image); err != nil {
 		t.Fatal(err)
 	}
@@ -178,7 +178,7 @@ func TestRestoredNodeStartsSecure(t *testing.T) {
 
 func TestSettingsOfARestoreHoldAtTheFirstStart(t *testing.T) {
 	m, c := newMachine(t, nil), config.Default()
-	m.image.Features[cluster.FeatureRelease] = cluster.ReleaseLevel
+	m.image.Features[metadata.FeatureRelease] = metadata.ReleaseLevel
 	c.RetentionMs, c.Secure = -1, true
 	if err := Restore(m.fs, &c, m.image); err != nil {
 		t.Fatal(err)
@@ -190,7 +190,7 @@ func TestMistakenJoinLeavesNoTrace(t *testing.T) {
 	m, c := newMachine(t, nil), config.Default()
 	n, err := Open(m.fs, &c)
 	if err == nil {
-		err = n.Join(cluster.Settings{"login": on})
+		err = n.Join(metadata.Settings{"login": on})
 	}
 	if !errors.Is(err, ErrNoLogin) {
 		t.Errorf("got %v, want ErrNoLogin", err)
@@ -199,7 +199,7 @@ func TestMistakenJoinLeavesNoTrace(t *testing.T) {
 }
 
 func TestStandingLineIsNoConsent(t *testing.T) {
-	m := newMachine(t, cluster.Settings{"secure": "", "login": on})
+	m := newMachine(t, metadata.Settings{"secure": "", "login": on})
 	m.want(func(c *config.Config) { scram(c); notSecure(c) }, asksForLogin)
 	if _, err := m.start(notSecure); !errors.Is(err, ErrNoLogin) {
 		t.Errorf("got %v, want ErrNoLogin", err)
@@ -207,7 +207,7 @@ func TestStandingLineIsNoConsent(t *testing.T) {
 }
 
 func TestOneNodeCannotWidenTheAudience(t *testing.T) {
-	m := newMachine(t, cluster.Settings{"oauth-audience": "a"})
+	m := newMachine(t, metadata.Settings{"oauth-audience": "a"})
 	m.want(func(c *config.Config) { c.OAuthAudience = []string{"a", "b"} },
 		func(c *config.Config) bool { return len(c.OAuthAudience) == 1 })
 }
@@ -233,7 +233,7 @@ func TestNodeRemembersUntilItsClusterDoes(t *testing.T) {
 		return c.RetentionMs == -1 && c.OffsetsRetention == time.Hour && len(c.TopicDefaults) == 1
 	}
 	m.want(nil, keeps)
-	m.image.Features[cluster.FeatureRelease] = cluster.ReleaseLevel
+	m.image.Features[metadata.FeatureRelease] = metadata.ReleaseLevel
 	m.want(nil, keeps) // it declares them
 	m.want(nil, func(c *config.Config) bool { return !c.Sets("log-retention-ms") })
 }

@@ -21,7 +21,7 @@ const (
 
 // target is the state of one group on one partition.
 type target struct {
-	cluster.TopicPartition
+	metadata.TopicPartition
 	group string
 }
 

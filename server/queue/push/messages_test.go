@@ -21,7 +21,7 @@ func messages() []messagetest.Example {
 			Hex: "0101000000000000000000000000000000060167016d02046402010e0455" +
 				"73657209414e4f4e594d4f555300000000016e010201d8040401d80404",
 			Message: &update{
-				target:      target{cluster.TopicPartition{Topic: cluster.TopicID{1}, Partition: 3}, "g"},
+				target:      target{metadata.TopicPartition{Topic: metadata.TopicID{1}, Partition: 3}, "g"},
 				incarnation: session, grant: grant{4, 50}, ask: 1,
 				attach: &attachment{
 					term: 7, closes: true, holding: delivery.Holding{Held: locks, Seen: locks},

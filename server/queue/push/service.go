@@ -25,12 +25,12 @@ type Config struct {
 	Peers       *peer.Peers
 	// Trusted says that other brokers may name the caller of a session; see gateway.Config.
 	Trusted bool
-	Image   func() *cluster.Image
-	Leader  func(topic cluster.TopicID, partition int32) raft.Leadership
+	Image   func() *metadata.Image
+	Leader  func(topic metadata.TopicID, partition int32) raft.Leadership
 	// Refuses says whether the host of a node refuses connections.
 	Refuses func(raft.NodeID) bool
 	// Engine returns that of a local replica, and Engines those of all.
-	Engine  func(cluster.TopicPartition) (*delivery.Engine, error)
+	Engine  func(metadata.TopicPartition) (*delivery.Engine, error)
 	Engines func() []*delivery.Engine
 	Memory  *delivery.Memory
 	Guard   Guard
@@ -38,8 +38,8 @@ type Config struct {
 
 // Guard applies the rights and quotas of a caller. It is a *handler.Dispatcher.
 type Guard interface {
-	AdmitPush(c access.Caller, group, member string, topic cluster.TopicID) (bytes int, wait time.Duration, _ error)
-	ChargePush(c access.Caller, group string, from cluster.TopicPartition, acquired []share.Acquisition, bytes int)
+	AdmitPush(c access.Caller, group, member string, topic metadata.TopicID) (bytes int, wait time.Duration, _ error)
+	ChargePush(c access.Caller, group string, from metadata.TopicPartition, acquired []share.Acquisition, bytes int)
 }
 
 // Service has the sessions of a node's consumers, and pushes the records of the partitions that the

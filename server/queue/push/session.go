@@ -53,7 +53,7 @@ type Message struct {
 
 // SessionConfig describes a Session.
 type SessionConfig struct {
-	Topic     *cluster.Topic
+	Topic     *metadata.Topic
 	Partition int32
 	Group     string
 	Profile

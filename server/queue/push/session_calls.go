@@ -76,7 +76,7 @@ func (s *Session) leader() raft.Leadership { return s.service.Leader(s.Topic.ID,
 
 // nextUpdate returns the consumer's demand as a call. isNew is false if the leader knows it already.
 func (s *Session) nextUpdate() (u update, isNew bool) {
-	u.target = target{cluster.TopicPartition{Topic: s.Topic.ID, Partition: s.Partition}, s.Group}
+	u.target = target{metadata.TopicPartition{Topic: s.Topic.ID, Partition: s.Partition}, s.Group}
 	u.incarnation = incarnation{s.member, s.epoch}
 	d := s.demand()
 	if d.Once && d.Messages > 0 && !s.asking {

@@ -29,8 +29,8 @@ const group = "jobs"
 // world is also the delivery.Log and the Guard.
 type world struct {
 	*testing.T
-	image   *cluster.Image
-	topic   *cluster.Topic
+	image   *metadata.Image
+	topic   *metadata.Topic
 	plog    *log.Log
 	engine  *delivery.Engine
 	nodes   map[raft.NodeID]*node
@@ -56,7 +56,7 @@ type node struct {
 func newWorld(t *testing.T) *world {
 	plog, _, err := log.Open("log", log.Options{FS: vfs.NewMem(), Config: log.Config{SegmentBytes: 64 << 20}})
 	w := &world{
-		T: t, image: cluster.NewImage(), topic: &cluster.Topic{Name: group, ID: cluster.TopicID{9}},
+		T: t, image: metadata.NewImage(), topic: &metadata.Topic{Name: group, ID: metadata.TopicID{9}},
 		plog: plog, epoch: 1,
 		nodes: map[raft.NodeID]*node{}, refuses: map[raft.NodeID]bool{}, calls: map[uint8]int{},
 	}
@@ -73,17 +73,17 @@ func newWorld(t *testing.T) *world {
 	w.must(w.engine.Initialize(t.Context(), group, share.Epoch{}, 0))
 	var running sync.WaitGroup
 	for id := raft.NodeID(1); id <= 3; id++ {
-		w.image.Brokers[id] = cluster.Broker{}
+		w.image.Brokers[id] = metadata.Broker{}
 		n := &node{world: w, id: id, services: map[uint8]raft.Service{}}
 		n.Service, w.nodes[id] = New(Config{
 			Peers: peer.New(n, logger), Trusted: true, Guard: w, Memory: delivery.NewMemory(64 << 10),
-			Image:  func() *cluster.Image { return w.image },
-			Leader: func(cluster.TopicID, int32) raft.Leadership { l, _ := w.Leadership(); return l },
+			Image:  func() *metadata.Image { return w.image },
+			Leader: func(metadata.TopicID, int32) raft.Leadership { l, _ := w.Leadership(); return l },
 			Refuses: func(id raft.NodeID) (refuses bool) {
 				w.change(func() { refuses = w.refuses[id] })
 				return refuses
 			},
-			Engine:  func(cluster.TopicPartition) (*delivery.Engine, error) { return w.engine, nil },
+			Engine:  func(metadata.TopicPartition) (*delivery.Engine, error) { return w.engine, nil },
 			Engines: func() []*delivery.Engine { return slices.Repeat([]*delivery.Engine{w.engine}, int(1/id)) },
 		}), n
 	}
@@ -190,7 +190,7 @@ func (committed) Wait(context.Context) error { return nil }
 func (committed) Settled() bool              { return true }
 func (committed) Failed() bool               { return false }
 
-func (w *world) AdmitPush(access.Caller, string, string, cluster.TopicID) (_ int, wait time.Duration, err error) {
+func (w *world) AdmitPush(access.Caller, string, string, metadata.TopicID) (_ int, wait time.Duration, err error) {
 	w.change(func() {
 		if wait = time.Until(w.quotaFrom); w.denied {
 			err = kerr.GroupAuthorizationFailed
@@ -199,7 +199,7 @@ func (w *world) AdmitPush(access.Caller, string, string, cluster.TopicID) (_ int
 	return 1 << 20, wait, err
 }
 
-func (w *world) ChargePush(access.Caller, string, cluster.TopicPartition, []share.Acquisition, int) {}
+func (w *world) ChargePush(access.Caller, string, metadata.TopicPartition, []share.Acquisition, int) {}
 
 // client is a Consumer with a prefetch count.
 type client struct {

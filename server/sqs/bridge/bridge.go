@@ -1,6 +1,6 @@
-// Package sqsbridge gives the front end for SQS what it needs of a broker beyond Kafka's requests: the names
+// Package bridge gives the front end for SQS what it needs of a broker beyond Kafka's requests: the names
 // and lengths of queues, access keys, and a way to another node. All methods are safe for concurrent use.
-package sqsbridge
+package bridge
 
 import (
 	"context"
@@ -24,8 +24,8 @@ import (
 
 // Config has the parts of a broker that a Bridge uses. All fields are required.
 type Config struct {
-	Machine  *cluster.Machine
-	Resolver *cluster.Resolver
+	Machine  *metadata.Machine
+	Resolver *metadata.Resolver
 	Confirm  func(context.Context) error // leadership.Contact.Confirm
 	States   *queuestate.Service
 	History  *history.Node

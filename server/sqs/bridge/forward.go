@@ -1,4 +1,4 @@
-package sqsbridge
+package bridge
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package sqsbridge
+package bridge
 
 import (
 	"slices"
@@ -11,12 +11,12 @@ import (
 // queueNames lists the queues in this node's metadata. Kafka's requests would have to describe the
 // configs of every topic for that. They cost more, and need a right that senders and workers lack.
 type queueNames struct {
-	image    func() *cluster.Image
-	resolver *cluster.Resolver
+	image    func() *metadata.Image
+	resolver *metadata.Resolver
 	rights   func(access.Caller) *access.Rights
 
 	mu     sync.Mutex
-	listed *cluster.Image // guarded by mu
+	listed *metadata.Image // guarded by mu
 	names  []string       // of the queues in listed, sorted; guarded by mu, and never changed
 }
 
@@ -31,7 +31,7 @@ func (q *queueNames) of(caller access.Caller) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !topics.MayDescribe(name) })
 }
 
-func (q *queueNames) all(image *cluster.Image) []string {
+func (q *queueNames) all(image *metadata.Image) []string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.listed != image {

@@ -1,4 +1,4 @@
-package sqsbridge
+package bridge
 
 import (
 	"strings"
@@ -13,11 +13,13 @@ import (
 )
 
 func TestQueueNames(t *testing.T) {
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	add := func(name, policy string) {
 		changed := *image
 		image = &changed
-		image.TopicsByName[name] = &cluster.Topic{ID: cluster.TopicID{9, name[0]}, Name: name, Configs: map[string]string{"cleanup.policy": policy}}
+		image.TopicsByName[name] = &metadata.Topic{
+			ID: metadata.TopicID{9, name[0]}, Name: name, Configs: map[string]string{"cleanup.policy": policy},
+		}
 	}
 	add("pay", "ack")
 	add("other", "ack,delete")
@@ -31,7 +33,7 @@ func TestQueueNames(t *testing.T) {
 	image.ACLs = new(acl.Set).With(grant("send", "pay", kmsg.ACLOperationWrite)).With(grant("send", "log", kmsg.ACLOperationWrite)).
 		With(grant("configure", "pay", kmsg.ACLOperationDescribeConfigs))
 	defaults := config.Default()
-	q := &queueNames{image: func() *cluster.Image { return image }, resolver: cluster.NewResolver(&defaults)}
+	q := &queueNames{image: func() *metadata.Image { return image }, resolver: metadata.NewResolver(&defaults)}
 	q.rights = func(access.Caller) *access.Rights { return nil }
 	want := func(user, names string) {
 		t.Helper()

@@ -1,4 +1,4 @@
-package sqsbridge
+package bridge
 
 import (
 	"sync"
@@ -11,11 +11,11 @@ import (
 // queueTopics finds the topics of queues. It remembers them until the metadata changes, because
 // every request asks for one.
 type queueTopics struct {
-	machine  *cluster.Machine
-	resolver *cluster.Resolver
+	machine  *metadata.Machine
+	resolver *metadata.Resolver
 
 	mu    sync.Mutex
-	image *cluster.Image       // guarded by mu
+	image *metadata.Image       // guarded by mu
 	found map[string]sqs.Topic // topics of image that requests have named; guarded by mu
 }
 
@@ -30,7 +30,7 @@ func (q *queueTopics) find(name string) (sqs.Topic, bool) {
 
 // topic returns the properties of a topic that package sqs needs; ok is false if the topic is not a
 // queue.
-func (q *queueTopics) topic(image *cluster.Image, t *cluster.Topic) (found sqs.Topic, ok bool) {
+func (q *queueTopics) topic(image *metadata.Image, t *metadata.Topic) (found sqs.Topic, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.image != image {

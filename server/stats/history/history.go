@@ -25,7 +25,7 @@ import (
 // Config connects a Node to its broker. All fields but Bounds are required.
 type Config struct {
 	Peers      *peer.Peers
-	Image      func() *cluster.Image
+	Image      func() *metadata.Image
 	Controller func() raft.NodeID
 	Alive      func(raft.NodeID) bool
 	Bounds     *bounds.Guard
@@ -194,7 +194,7 @@ func (n *Node) Answer(ctx context.Context, q queueing.ActivityRequest) *queueing
 	return a
 }
 
-func keysOf(image *cluster.Image, s queueing.Subject) (keys []key) {
+func keysOf(image *metadata.Image, s queueing.Subject) (keys []key) {
 	id := digestOf(s.Group)
 	for _, name := range distinct.Of(s.Topics) {
 		t := image.TopicsByName[name]

@@ -24,7 +24,7 @@ type report struct {
 }
 
 type partitionReport struct {
-	cluster.TopicPartition
+	metadata.TopicPartition
 
 	epoch      int32 // the leader epoch
 	start, end int64
@@ -57,9 +57,9 @@ type topicReport struct {
 }
 
 // join adds up the reports of the nodes. A series that lacks a partition is unknown.
-func join(image *cluster.Image, guard *bounds.Guard, reports []report) *round {
+func join(image *metadata.Image, guard *bounds.Guard, reports []report) *round {
 	r := &round{readings: make(map[key]reading, len(image.Topics)), complete: hasAllGroups(image, reports)}
-	leaders := make(map[cluster.TopicPartition]*partitionReport, len(image.Topics))
+	leaders := make(map[metadata.TopicPartition]*partitionReport, len(image.Topics))
 	for _, node := range reports {
 		for i, p := range node.partitions {
 			if other := leaders[p.TopicPartition]; other == nil || other.epoch < p.epoch {
@@ -67,7 +67,7 @@ func join(image *cluster.Image, guard *bounds.Guard, reports []report) *round {
 			}
 		}
 	}
-	topics := make(map[cluster.TopicID]topicReport, len(image.Topics))
+	topics := make(map[metadata.TopicID]topicReport, len(image.Topics))
 	for id, t := range image.Topics {
 		if t.Protected() {
 			continue
@@ -99,7 +99,7 @@ func hash(text string) uint32 {
 	return crc32.ChecksumIEEE([]byte(text))
 }
 
-func hasAllGroups(image *cluster.Image, reports []report) bool {
+func hasAllGroups(image *metadata.Image, reports []report) bool {
 	led := map[int32]bool{}
 	for _, node := range reports {
 		for _, shard := range node.shards {
@@ -109,13 +109,13 @@ func hasAllGroups(image *cluster.Image, reports []report) bool {
 			return false
 		}
 	}
-	shards := image.Topics[cluster.CoordinatorTopic]
+	shards := image.Topics[metadata.CoordinatorTopic]
 	return shards != nil && len(led) == len(shards.Partitions)
 }
 
-func wholeTopic(t *cluster.Topic, leaders map[cluster.TopicPartition]*partitionReport) (whole topicReport, ok bool) {
+func wholeTopic(t *metadata.Topic, leaders map[metadata.TopicPartition]*partitionReport) (whole topicReport, ok bool) {
 	for i := range t.Partitions {
-		p := leaders[cluster.TopicPartition{Topic: t.ID, Partition: int32(i)}]
+		p := leaders[metadata.TopicPartition{Topic: t.ID, Partition: int32(i)}]
 		if p == nil {
 			return whole, false
 		}
@@ -165,7 +165,7 @@ func (t topicReport) consumed(c *commitsReport) reading {
 }
 
 // follow makes r the next round of s: it keeps the series that r lacks, and applies maxSeries.
-func (r *round) follow(s *store, image *cluster.Image) {
+func (r *round) follow(s *store, image *metadata.Image) {
 	r.previous = s.last()
 	missing := int64(column{complete: r.complete}.missing())
 	for k, one := range s.series {

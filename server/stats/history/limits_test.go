@@ -28,13 +28,13 @@ func TestMemory(t *testing.T) {
 	for i := range 10_000 {
 		name := fmt.Sprint(i)
 		led = append(led, Partition{
-			TopicPartition: cluster.TopicPartition{Topic: addTopic(image, name, i, 1)},
+			TopicPartition: metadata.TopicPartition{Topic: addTopic(image, name, i, 1)},
 			Name:           name, End: 100, Depths: []Depth{{Group: name, Waiting: 5}},
 			Progress: func(string) (int64, int64, error) { return 5, 0, nil },
 		})
 	}
 	n := New(Config{
-		Peers: new(peertest.Network).Node(1), Image: func() *cluster.Image { return image },
+		Peers: new(peertest.Network).Node(1), Image: func() *metadata.Image { return image },
 		Controller: func() raft.NodeID { return 1 }, Alive: func(raft.NodeID) bool { return false },
 		Partitions: func() []Partition { return led },
 		Commits: func(visit func(group.Commit)) []int32 {

@@ -12,7 +12,7 @@ import (
 
 // Partition is a partition that this node leads.
 type Partition struct {
-	cluster.TopicPartition
+	metadata.TopicPartition
 
 	Name       string // of the topic
 	Epoch      int32

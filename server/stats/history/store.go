@@ -43,7 +43,7 @@ func digestOf(name string) digest {
 
 // key names a series: a topic, or a group in a topic. A re-created topic has another key.
 type key struct {
-	topic cluster.TopicID
+	topic metadata.TopicID
 	group digest
 }
 

@@ -32,7 +32,7 @@ const (
 // Visit is a worker at a topic.
 type Visit struct {
 	Group        string
-	Topic        cluster.TopicID
+	Topic        metadata.TopicID
 	Member       string // empty for a client of SQS
 	Client, Host string
 	User         string // for whom it counts in the limits

@@ -25,7 +25,7 @@ type world struct {
 	network peertest.Network
 
 	mu         sync.Mutex // guards the fields below; the test holds it unless time passes
-	image      *cluster.Image
+	image      *metadata.Image
 	nodes      map[raft.NodeID]*Node
 	stops      map[raft.NodeID]func()
 	controller raft.NodeID
@@ -41,8 +41,8 @@ type fakePartition struct {
 	waiting, finished, delayed, unwanted int64 // waiting includes the last two
 }
 
-func addTopic(image *cluster.Image, name string, number, partitions int) cluster.TopicID {
-	t := &cluster.Topic{ID: cluster.TopicID{7}, Name: name, Partitions: make([]cluster.Partition, partitions)}
+func addTopic(image *metadata.Image, name string, number, partitions int) metadata.TopicID {
+	t := &metadata.Topic{ID: metadata.TopicID{7}, Name: name, Partitions: make([]metadata.Partition, partitions)}
 	binary.BigEndian.PutUint32(t.ID[1:], uint32(number))
 	if old := image.TopicsByName[name]; old != nil {
 		delete(image.Topics, old.ID)
@@ -51,11 +51,11 @@ func addTopic(image *cluster.Image, name string, number, partitions int) cluster
 	return t.ID
 }
 
-func newImage() *cluster.Image {
-	image := cluster.NewImage()
-	image.Brokers = map[raft.NodeID]cluster.Broker{1: {ID: 1}, 2: {ID: 2}, 3: {ID: 3}}
-	image.Topics[cluster.CoordinatorTopic] = &cluster.Topic{
-		ID: cluster.CoordinatorTopic, Partitions: make([]cluster.Partition, 1),
+func newImage() *metadata.Image {
+	image := metadata.NewImage()
+	image.Brokers = map[raft.NodeID]metadata.Broker{1: {ID: 1}, 2: {ID: 2}, 3: {ID: 3}}
+	image.Topics[metadata.CoordinatorTopic] = &metadata.Topic{
+		ID: metadata.CoordinatorTopic, Partitions: make([]metadata.Partition, 1),
 	}
 	return image
 }
@@ -81,12 +81,12 @@ func (w *world) lock() func() {
 	return w.mu.Unlock
 }
 
-func (w *world) topic() cluster.TopicID { return w.image.TopicsByName["t"].ID }
+func (w *world) topic() metadata.TopicID { return w.image.TopicsByName["t"].ID }
 
 func (w *world) start(id raft.NodeID) {
 	n := New(Config{
 		Peers: w.network.Node(id), Trusted: true,
-		Image:      func() *cluster.Image { defer w.lock()(); return w.image },
+		Image:      func() *metadata.Image { defer w.lock()(); return w.image },
 		Controller: func() raft.NodeID { defer w.lock()(); return w.controller },
 		Alive:      func(other raft.NodeID) bool { defer w.lock()(); return w.nodes[other] != nil },
 		Sessions:   func(map[string]bool) []Visit { defer w.lock()(); return w.sessions },
@@ -114,7 +114,7 @@ func (w *world) ledBy(id raft.NodeID) (led []Partition) {
 			continue
 		}
 		led = append(led, Partition{
-			TopicPartition: cluster.TopicPartition{Topic: w.topic(), Partition: int32(i)},
+			TopicPartition: metadata.TopicPartition{Topic: w.topic(), Partition: int32(i)},
 			Name:           "t", Epoch: p.epoch, Start: p.start, End: p.end,
 			Depths: []Depth{{Group: "s", Waiting: p.waiting, Finished: p.finished}},
 			Progress: func(string) (int64, int64, error) {

@@ -16,9 +16,9 @@ import (
 // Config connects a Service to its node. All fields are required.
 type Config struct {
 	Peers      *peer.Peers
-	Resolver   *cluster.Resolver
+	Resolver   *metadata.Resolver
 	Partitions *partition.Manager
-	Leader     func(topic cluster.TopicID, partition int32) raft.Leadership
+	Leader     func(topic metadata.TopicID, partition int32) raft.Leadership
 	Alive      func(raft.NodeID) bool
 	Leaders05  Leaders05
 }
@@ -57,7 +57,7 @@ const followTime = 500 * time.Millisecond
 
 // Ask returns the states of some queues or streams, in their order. It sends one call to each node that
 // leads one of their partitions, and to no other. A node that hangs costs two seconds.
-func (s *Service) Ask(ctx context.Context, image *cluster.Image, o Options, topics ...*cluster.Topic) []Queue {
+func (s *Service) Ask(ctx context.Context, image *metadata.Image, o Options, topics ...*metadata.Topic) []Queue {
 	var questions []question
 	ends := make([]int, len(topics))
 	for i, t := range topics {
@@ -74,7 +74,7 @@ func (s *Service) Ask(ctx context.Context, image *cluster.Image, o Options, topi
 }
 
 // askLeaders fills in the answers that are not known yet. It returns false if some remain.
-func (s *Service) askLeaders(ctx context.Context, image *cluster.Image, o Options, qs []question, all answers) bool {
+func (s *Service) askLeaders(ctx context.Context, image *metadata.Image, o Options, qs []question, all answers) bool {
 	byNode := map[raft.NodeID][]int{}
 	for i, q := range qs {
 		if !all[i].known {
@@ -114,7 +114,7 @@ func (s *Service) askLeaders(ctx context.Context, image *cluster.Image, o Option
 }
 
 // leaderOf returns the node to ask about a partition, or raft.NoNode.
-func (s *Service) leaderOf(image *cluster.Image, p cluster.TopicPartition) raft.NodeID {
+func (s *Service) leaderOf(image *metadata.Image, p metadata.TopicPartition) raft.NodeID {
 	leader := s.Leader(p.Topic, p.Partition).Leader
 	if placed, _ := image.Partition(p.Topic, p.Partition); leader == raft.NoNode && len(placed.Replicas) > 0 {
 		leader = placed.Replicas[0] // it leads a new partition before its announcement has come

@@ -20,7 +20,7 @@ type request struct {
 
 // question asks for one group of a partition.
 type question struct {
-	cluster.TopicPartition
+	metadata.TopicPartition
 
 	group    string
 	orOthers bool // if the partition lacks that group, tell all that it has

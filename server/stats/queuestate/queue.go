@@ -47,10 +47,10 @@ type Queue struct {
 
 // appendQuestions appends the questions about a topic's own partitions, and then those about its
 // subscriptions.
-func (s *Service) appendQuestions(all []question, image *cluster.Image, own *cluster.Topic, o Options) []question {
-	add := func(t *cluster.Topic, q question) {
+func (s *Service) appendQuestions(all []question, image *metadata.Image, own *metadata.Topic, o Options) []question {
+	add := func(t *metadata.Topic, q question) {
 		for p := range int32(len(t.Partitions)) {
-			q.TopicPartition = cluster.TopicPartition{Topic: t.ID, Partition: p}
+			q.TopicPartition = metadata.TopicPartition{Topic: t.ID, Partition: p}
 			all = append(all, q)
 		}
 	}
@@ -68,7 +68,7 @@ func (s *Service) appendQuestions(all []question, image *cluster.Image, own *clu
 }
 
 // sum adds up the answers to the questions of appendQuestions.
-func sum(t *cluster.Topic, all answers, o Options) Queue {
+func sum(t *metadata.Topic, all answers, o Options) Queue {
 	if len(all) == 0 || slices.ContainsFunc(all, func(a answer) bool { return !a.known }) {
 		return Queue{}
 	}

@@ -27,7 +27,7 @@ func (b blind) May(_ kmsg.ACLOperation, _ kmsg.ACLResourceType, name string) boo
 }
 
 func TestEmptyCountsEachGroup(t *testing.T) {
-	topic := &cluster.Topic{Name: "q", Partitions: make([]cluster.Partition, 1)}
+	topic := &metadata.Topic{Name: "q", Partitions: make([]metadata.Partition, 1)}
 	for length, want := range map[Length]bool{
 		{}: true, {InFlight: 1}: true, {Ready: 1}: false, {Delayed: 1}: false, {DeadLettering: 1}: false,
 	} {
@@ -40,7 +40,7 @@ func TestEmptyCountsEachGroup(t *testing.T) {
 }
 
 func TestMessageOfASubscriptionInFlightIsAUse(t *testing.T) {
-	topic := &cluster.Topic{Name: "q", Partitions: make([]cluster.Partition, 1)}
+	topic := &metadata.Topic{Name: "q", Partitions: make([]metadata.Partition, 1)}
 	subscription := answer{known: true, groups: []group{{name: "q", length: Length{InFlight: 1}}}}
 	own := answer{known: true, idle: flow.Idle{All: time.Hour}}
 	if q := sum(topic, answers{own, subscription}, Options{}); q.Idle.All > 0 {
@@ -49,7 +49,7 @@ func TestMessageOfASubscriptionInFlightIsAUse(t *testing.T) {
 }
 
 func TestLength(t *testing.T) {
-	topic := &cluster.Topic{Name: "q", Partitions: make([]cluster.Partition, 2)}
+	topic := &metadata.Topic{Name: "q", Partitions: make([]metadata.Partition, 2)}
 	of := func(name string, ready int64) group { return group{name: name, length: Length{Ready: ready}} }
 	stores := func(n int64, groups ...group) answer { return answer{known: true, stored: n, groups: groups} }
 	for name, c := range map[string]struct {
@@ -75,7 +75,7 @@ func TestLength(t *testing.T) {
 }
 
 func TestUseOfAnyPartitionCounts(t *testing.T) {
-	topic := &cluster.Topic{Partitions: make([]cluster.Partition, 2)}
+	topic := &metadata.Topic{Partitions: make([]metadata.Partition, 2)}
 	long, short := flow.Idle{All: time.Hour, Pollers: time.Hour}, flow.Idle{All: time.Second, Pollers: time.Minute}
 	if q := sum(topic, answers{{known: true, idle: long}, {known: true, idle: short}}, Options{}); q.Idle != short {
 		t.Errorf("got %+v", q.Idle)

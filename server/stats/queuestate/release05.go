@@ -20,7 +20,7 @@ import (
 // Leaders05 reaches such leaders.
 type Leaders05 struct {
 	Shares  coordinator.ShareStates
-	Extents func(context.Context) map[cluster.TopicPartition]coordinator.Extent
+	Extents func(context.Context) map[metadata.TopicPartition]coordinator.Extent
 }
 
 // Gaps05 says which numbers are missing because of such a leader.
@@ -35,8 +35,8 @@ func (g *Gaps05) addGaps(other Gaps05) {
 
 // IsOldRelease says whether a call has failed because the other node may run release 0.5. It may as
 // well be starting, so the fallback must be right for both.
-func IsOldRelease(image *cluster.Image, err error) bool {
-	return errors.Is(err, peer.ErrNoService) && image.Feature(cluster.FeatureQueue) < queueing.SourcesLevel
+func IsOldRelease(image *metadata.Image, err error) bool {
+	return errors.Is(err, peer.ErrNoService) && image.Feature(metadata.FeatureQueue) < queueing.SourcesLevel
 }
 
 func (s *Service) askOldLeader(ctx context.Context, questions []question) answers {
@@ -50,7 +50,7 @@ func (s *Service) askOldLeader(ctx context.Context, questions []question) answer
 			continue
 		}
 		asking.Go(func() error {
-			n := s.Leaders05.Shares.Describe(ctx, q.group, false, []cluster.TopicPartition{q.TopicPartition})[0]
+			n := s.Leaders05.Shares.Describe(ctx, q.group, false, []metadata.TopicPartition{q.TopicPartition})[0]
 			if a.known = n.Err == nil; a.known && n.Start >= 0 {
 				ready := max(n.Lag-n.InFlight-n.Delayed, 0)
 				a.groups = []group{{name: q.group, length: Length{ready, n.InFlight, n.Delayed, n.DeadLettering}}}
@@ -84,7 +84,7 @@ func (s *Service) addOwnCounts(a *answer, q question) {
 
 // OldDepth has the numbers of a partition for the management API of release 0.5.
 type OldDepth struct {
-	cluster.TopicPartition
+	metadata.TopicPartition
 
 	Epoch      int32
 	Start, End int64

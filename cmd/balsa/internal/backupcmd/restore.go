@@ -86,7 +86,7 @@ func (c *RestoreCmd) restore(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	c.readPrefix(ctx, source, at, cluster.NewResolver(&settings))
+	c.readPrefix(ctx, source, at, metadata.NewResolver(&settings))
 	request := &backup.Request{
 		Source: source, At: at, Topics: c.topicsOf(c.Topics), KeepExpired: c.topicsOf(c.KeepExpired),
 		DropExpired: c.DropExpired, Partial: c.Partial, IgnoreSpace: c.IgnoreSpace, Progress: new(atomic.Int64),

@@ -85,7 +85,7 @@ func (w *wanted) limits() backup.Limits {
 		}
 		return n
 	}
-	return backup.LimitsOf(&cluster.TopicConfig{
+	return backup.LimitsOf(&metadata.TopicConfig{
 		CleanupDelete: strings.Contains(cmp.Or(config("cleanup.policy"), "delete"), "delete"),
 		RetentionMs:   number("retention.ms"), RetentionBytes: number("retention.bytes"),
 		SegmentBytes: number("segment.bytes"),

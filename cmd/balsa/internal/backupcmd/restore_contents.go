@@ -32,9 +32,9 @@ type reading struct {
 
 // readTopic replays a topic as the nodes would, and keeps no records.
 func readTopic(
-	ctx context.Context, reader *backup.Reader, id cluster.TopicID, point int64, how reading,
+	ctx context.Context, reader *backup.Reader, id metadata.TopicID, point int64, how reading,
 ) (*topicContents, error) {
-	plan, err := reader.Plan(ctx, point, func(t *cluster.Topic) bool { return t.ID == id })
+	plan, err := reader.Plan(ctx, point, func(t *metadata.Topic) bool { return t.ID == id })
 	if err == nil && how.everything {
 		err = plan.CheckSegments(ctx, plan.Groups)
 	}
@@ -52,7 +52,7 @@ func readTopic(
 	}
 	var expiry *backup.Expiry
 	if how.limits != nil {
-		limits := func(*cluster.Topic) backup.Limits { return *how.limits }
+		limits := func(*metadata.Topic) backup.Limits { return *how.limits }
 		if expiry, err = backup.NewExpiry(plan, limits, time.Now()); err != nil {
 			return nil, err
 		}

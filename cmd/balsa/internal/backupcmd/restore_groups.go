@@ -38,7 +38,7 @@ func (w *wanted) groupNames() []string {
 	return names
 }
 
-func isQueue(t *cluster.Topic) bool {
+func isQueue(t *metadata.Topic) bool {
 	return t != nil && strings.Contains(t.Configs[queue.ConfigCleanupPolicy], queue.AckPolicy)
 }
 
@@ -75,7 +75,7 @@ func (r *topicRestore) comesBack(ctx context.Context, w *wanted, group string) (
 		return true, nil
 	}
 	subscriber, err := r.topicID(ctx, group)
-	if err != nil || w.name == w.old.Name && (subscriber != cluster.TopicID{} || r.restores(group) != nil) {
+	if err != nil || w.name == w.old.Name && (subscriber != metadata.TopicID{} || r.restores(group) != nil) {
 		return true, err
 	}
 	w.warnf("the subscription of queue %s to %s does not come back: `balsa queue subscribe %s %s` makes it",
@@ -85,15 +85,15 @@ func (r *topicRestore) comesBack(ctx context.Context, w *wanted, group string) (
 
 // isRule says whether a config of a group holds for all the topics that it reads.
 func isRule(config string) bool {
-	return !strings.HasPrefix(config, schedule.ConfigPrefix) && !strings.HasPrefix(config, cluster.ShareFilterPrefix)
+	return !strings.HasPrefix(config, schedule.ConfigPrefix) && !strings.HasPrefix(config, metadata.ShareFilterPrefix)
 }
 
 // rulesOf returns the configs that a group had for the old topic, as the new topic needs them.
 func (w *wanted) rulesOf(group string) map[string]string {
 	rules := map[string]string{}
 	for name, value := range w.image.GroupConfigs[group] {
-		if name == cluster.ShareFilterPrefix+w.old.Name {
-			rules[cluster.ShareFilterPrefix+w.name] = value
+		if name == metadata.ShareFilterPrefix+w.old.Name {
+			rules[metadata.ShareFilterPrefix+w.name] = value
 		} else if isRule(name) {
 			rules[name] = value
 		}
@@ -111,7 +111,7 @@ func (r *topicRestore) planGroup(ctx context.Context, w *wanted, old string, g *
 	if err != nil {
 		return err
 	}
-	rules, filter := w.rulesOf(old), cluster.ShareFilterPrefix+w.name
+	rules, filter := w.rulesOf(old), metadata.ShareFilterPrefix+w.name
 	for name := range g.present {
 		if _, had := rules[name]; !had && (isRule(name) || name == filter) {
 			rules[name] = ""
@@ -137,7 +137,7 @@ func (r *topicRestore) planGroup(ctx context.Context, w *wanted, old string, g *
 // checkRoute leaves out a dead-letter topic whose owner has lost its rights. It pauses the group,
 // which would otherwise delete the messages that it gives up.
 func (r *topicRestore) checkRoute(w *wanted, old string, g *restoredGroup) {
-	target := g.changes[cluster.ConfigDeadLetterTopic]
+	target := g.changes[metadata.ConfigDeadLetterTopic]
 	if target == "" {
 		return
 	}
@@ -156,7 +156,7 @@ func (r *topicRestore) checkRoute(w *wanted, old string, g *restoredGroup) {
 			overrides[name], g.changes[name] = value, "0"
 		}
 	}
-	g.changes[cluster.ConfigDeadLetterTopic], g.changes[keylimit.ConfigInFlight] = "", "0"
+	g.changes[metadata.ConfigDeadLetterTopic], g.changes[keylimit.ConfigInFlight] = "", "0"
 	remedy := fmt.Sprintf("run `balsa queue alter %s %s %s %s`", safetext.Flag("--group", g.name),
 		safetext.Flag("--dead-letters", target),
 		safetext.Flag("--per-key", cmp.Or(rules[keylimit.ConfigInFlight], keylimit.None)), safetext.Arguments(w.name))
@@ -177,7 +177,7 @@ func (r *topicRestore) isAnother(user acl.Principal) bool {
 func (r *topicRestore) warnOfSubscriptions(w *wanted, own *restoredGroup) {
 	configs := w.image.GroupConfigs[w.old.Name]
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		topic, isFilter := strings.CutPrefix(name, cluster.ShareFilterPrefix)
+		topic, isFilter := strings.CutPrefix(name, metadata.ShareFilterPrefix)
 		if isFilter && topic != w.old.Name && own.present[name] == "" && r.restores(topic) == nil {
 			w.warnf("the subscription of %s to topic %s does not come back: "+
 				"`balsa queue subscribe %s %s %s` makes it", w.old.Name, topic,

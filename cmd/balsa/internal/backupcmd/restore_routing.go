@@ -90,8 +90,8 @@ func (r *topicRestore) isUnfinished(ctx context.Context, w *wanted) bool {
 
 // hasOrder reports whether a topic was created with an order. Clients cannot read it, but the brokers
 // refuse to set another one.
-func (r *topicRestore) hasOrder(ctx context.Context, topic string, order cluster.RestoreOrder) bool {
-	change := map[string]string{cluster.ConfigRestore: order.String()}
+func (r *topicRestore) hasOrder(ctx context.Context, topic string, order metadata.RestoreOrder) bool {
+	change := map[string]string{metadata.ConfigRestore: order.String()}
 	return r.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, topic, change, true) == nil
 }
 

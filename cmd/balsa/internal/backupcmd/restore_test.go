@@ -19,7 +19,7 @@ func TestMeant(t *testing.T) {
 	const minute = 60_000
 	life := func(id byte, created, deleted int64, change func(*candidate)) *candidate {
 		c := &candidate{exists: deleted == 0}
-		c.ID = cluster.TopicID{id}
+		c.ID = metadata.TopicID{id}
 		c.Created, c.Deleted, c.Last = created*minute, deleted*minute, deleted*minute-1
 		if change != nil {
 			change(c)
@@ -28,7 +28,7 @@ func TestMeant(t *testing.T) {
 	}
 	restored := func(point int64, partial, unfinished bool) func(*candidate) {
 		return func(c *candidate) {
-			order := cluster.RestoreOrder{Topic: cluster.TopicID{1}, Point: point * minute, Partial: partial}
+			order := metadata.RestoreOrder{Topic: metadata.TopicID{1}, Point: point * minute, Partial: partial}
 			c.Order, c.unfinished = order.String(), unfinished
 		}
 	}

@@ -34,7 +34,7 @@ type topicRestore struct {
 	brokers  []int32 // that are alive
 
 	reader *backup.Reader
-	latest *cluster.Image // the newest metadata in the backup
+	latest *metadata.Image // the newest metadata in the backup
 	topics []*wanted      // in the order of their creation
 }
 
@@ -46,8 +46,8 @@ type wanted struct {
 	confirmed int64
 	// ending says that point is just before the topic's deletion.
 	ending  bool
-	image   *cluster.Image // at the point
-	old     *cluster.Topic
+	image   *metadata.Image // at the point
+	old     *metadata.Topic
 	configs map[string]string // of the new topic
 
 	// Set by checkAll.
@@ -147,11 +147,11 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 }
 
 // keepTransactionsWhole moves a topic's point back if a transaction may be partial there.
-func (r *topicRestore) keepTransactionsWhole(ctx context.Context, w *wanted, id cluster.TopicID) error {
+func (r *topicRestore) keepTransactionsWhole(ctx context.Context, w *wanted, id metadata.TopicID) error {
 	if r.Partial {
 		return nil
 	}
-	point, err := r.reader.WholeTransactions(ctx, w.point, func(t *cluster.Topic) bool { return t.ID == id })
+	point, err := r.reader.WholeTransactions(ctx, w.point, func(t *metadata.Topic) bool { return t.ID == id })
 	if errors.Is(err, backup.ErrIncomplete) {
 		return cli.Failf(partialHint, "nothing was restored: %w", err)
 	}
@@ -173,7 +173,7 @@ func (r *topicRestore) checkTime(ctx context.Context, w *wanted) error {
 }
 
 // latestImage returns the newest metadata in the backup, also if --at is in an abandoned timeline.
-func (r *topicRestore) latestImage(ctx context.Context) (*cluster.Image, error) {
+func (r *topicRestore) latestImage(ctx context.Context) (*metadata.Image, error) {
 	if r.request.At != backup.Latest {
 		if present, err := backup.Open(ctx, r.request.Source, backup.Latest); err == nil {
 			if v, err := present.Version(ctx, backup.Latest); err == nil {
@@ -194,12 +194,12 @@ func (r *topicRestore) restores(name string) *wanted {
 }
 
 // topicID returns the id of a topic of the running cluster; zero if there is none.
-func (r *topicRestore) topicID(ctx context.Context, name string) (cluster.TopicID, error) {
+func (r *topicRestore) topicID(ctx context.Context, name string) (metadata.TopicID, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	topic, err := r.operated.Topic(ctx, name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || kafkaerr.IsDenied(err) { // the creation reports a missing right
-		return cluster.TopicID{}, nil
+		return metadata.TopicID{}, nil
 	}
 	return topic.ID, err
 }
@@ -257,7 +257,7 @@ func (r *topicRestore) checkExpired() error {
 func (r *topicRestore) addDeadLetters(ctx context.Context, w *wanted) error {
 	seen := map[string]bool{"": true}
 	for _, group := range w.groupNames() {
-		name := w.image.GroupConfigs[group][cluster.ConfigDeadLetterTopic]
+		name := w.image.GroupConfigs[group][metadata.ConfigDeadLetterTopic]
 		if seen[name] || r.restores(name) != nil {
 			continue
 		}
@@ -266,7 +266,7 @@ func (r *topicRestore) addDeadLetters(ctx context.Context, w *wanted) error {
 		if err != nil {
 			return err
 		}
-		if present != (cluster.TopicID{}) {
+		if present != (metadata.TopicID{}) {
 			continue
 		}
 		if old := w.image.TopicsByName[name]; old != nil && name == w.old.Name+queueing.DeadLetterSuffix {
@@ -350,8 +350,8 @@ func (r *topicRestore) order(ctx context.Context, w *wanted) error {
 	return err
 }
 
-func (r *topicRestore) restoreOrder(w *wanted) cluster.RestoreOrder {
-	return cluster.RestoreOrder{
+func (r *topicRestore) restoreOrder(w *wanted) metadata.RestoreOrder {
+	return metadata.RestoreOrder{
 		Topic: w.old.ID, Point: w.point, Partitions: int32(len(w.old.Partitions)), Partial: r.Partial,
 	}
 }
@@ -361,7 +361,7 @@ func (r *topicRestore) create(ctx context.Context, w *wanted, onlyCheck bool) er
 	order := r.restoreOrder(w)
 	spec := operator.TopicSpec{
 		Partitions: order.Partitions, Replicas: int16(min(len(w.old.Partitions[0].Target()), len(r.brokers))),
-		Configs: map[string]*string{cluster.ConfigRestore: new(order.String())}, OnlyCheck: onlyCheck,
+		Configs: map[string]*string{metadata.ConfigRestore: new(order.String())}, OnlyCheck: onlyCheck,
 	}
 	for name, value := range w.configs {
 		spec.Configs[name] = &value

@@ -20,7 +20,7 @@ type Selection struct {
 
 // readPrefix looks up the prefix of a virtual host that needs a hash. If the backup cannot be read,
 // the command says so later.
-func (s *Selection) readPrefix(ctx context.Context, source *store.Opened, at int64, resolver *cluster.Resolver) {
+func (s *Selection) readPrefix(ctx context.Context, source *store.Opened, at int64, resolver *metadata.Resolver) {
 	if s.VHost == "" || !routing.NeedsHash(s.VHost) {
 		return
 	}

@@ -66,7 +66,7 @@ type verification struct {
 	verifyResult
 	request  backup.Request
 	plan     *backup.Plan // nil without a backup
-	resolver *cluster.Resolver
+	resolver *metadata.Resolver
 	age      time.Duration
 	// The losses by their remedies: of the backup's objects, of segments, and of objects that no
 	// restore needs.
@@ -132,7 +132,7 @@ func (v *verification) check(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	v.request.Source, v.resolver = source, cluster.NewResolver(&settings)
+	v.request.Source, v.resolver = source, metadata.NewResolver(&settings)
 	v.readPrefix(ctx, source, v.request.At, v.resolver)
 	v.request.Topics = v.topicsOf(v.verifyCmd.Topics)
 	heads, err := readHeads(ctx, v.request.Source)

@@ -26,7 +26,7 @@ const nodeOverhead = 1 << 20
 // previews follows the partitions of a plan as the first pass of a restore does.
 type previews map[*backup.Group]*partition.Preview
 
-func newPreviews(ctx context.Context, plan *backup.Plan, resolver *cluster.Resolver) (previews, error) {
+func newPreviews(ctx context.Context, plan *backup.Plan, resolver *metadata.Resolver) (previews, error) {
 	all := previews{}
 	for _, g := range plan.Groups {
 		if g.Snapshot == nil || g.Topic.Internal() {
@@ -45,7 +45,7 @@ func newPreviews(ctx context.Context, plan *backup.Plan, resolver *cluster.Resol
 }
 
 // space adds up the partitions after the replay.
-func (all previews) space(plan *backup.Plan, resolver *cluster.Resolver) *restoreSpace {
+func (all previews) space(plan *backup.Plan, resolver *metadata.Resolver) *restoreSpace {
 	s, shared := new(restoreSpace), int64(nodeOverhead)
 	byNode, wereTiered := map[raft.NodeID]int64{}, plan.WereTiered()
 	for _, g := range plan.Groups {

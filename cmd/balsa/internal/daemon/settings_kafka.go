@@ -255,7 +255,7 @@ func (k *kafkaVariables) readTopics() error {
 	}
 	var defaults, names []string
 	for _, key := range slices.Sorted(maps.Keys(k.unread)) {
-		if cluster.TakesTopicDefault(key) {
+		if metadata.TakesTopicDefault(key) {
 			defaults, names = append(defaults, key+"="+k.take(key)), append(names, k.variable(key))
 		}
 	}

@@ -176,7 +176,7 @@ func (s *Sources) Merge() (config.Config, error) {
 		result.PeerListen = result.PeerAddress()
 	}
 	if len(mistakes) == 0 {
-		mistakes = append(eachOf(result.Validate()), eachOf(cluster.CheckTopicDefaults(result.TopicDefaults))...)
+		mistakes = append(eachOf(result.Validate()), eachOf(metadata.CheckTopicDefaults(result.TopicDefaults))...)
 	}
 	if len(mistakes) == 0 {
 		return result, checkDemands(s.demands, &result)

@@ -19,7 +19,7 @@ type Cluster struct {
 	// Observe is called with each call over a working link, and with its answer. Set it before Start.
 	Observe func(from, to raft.NodeID, payload, answer []byte)
 
-	image  *cluster.Image
+	image  *metadata.Image
 	voters []raft.NodeID
 
 	mu         sync.Mutex // guards the fields below, and those of each process
@@ -38,12 +38,12 @@ type process struct {
 // New returns a Cluster with the brokers 1 to brokers.
 func New(brokers, voters raft.NodeID) *Cluster {
 	c := &Cluster{
-		image: cluster.NewImage(), controller: 1,
+		image: metadata.NewImage(), controller: 1,
 		running: map[raft.NodeID]*process{}, cut: map[[2]raft.NodeID]bool{},
 	}
-	c.image.Brokers = map[raft.NodeID]cluster.Broker{}
+	c.image.Brokers = map[raft.NodeID]metadata.Broker{}
 	for id := raft.NodeID(1); id <= brokers; id++ {
-		if c.image.Brokers[id] = (cluster.Broker{ID: id}); id <= voters {
+		if c.image.Brokers[id] = (metadata.Broker{ID: id}); id <= voters {
 			c.voters = append(c.voters, id)
 		}
 	}
@@ -67,7 +67,7 @@ func (c *Cluster) linked(from, to raft.NodeID) (p *process) {
 }
 
 // Image returns the metadata.
-func (c *Cluster) Image() *cluster.Image { return c.image }
+func (c *Cluster) Image() *metadata.Image { return c.image }
 
 // Start starts a new process of a node, without services.
 func (c *Cluster) Start(id raft.NodeID) Node {

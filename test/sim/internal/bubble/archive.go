@@ -124,7 +124,7 @@ func (a *archive) leaders() map[raft.GroupID]led.Leader {
 }
 
 // look checks the promises that hold at all times, and notes whether the cluster is healthy.
-func (a *archive) look(image *cluster.Image) {
+func (a *archive) look(image *metadata.Image) {
 	leaders := a.leaders()
 	healthy := !slices.ContainsFunc(a.memberNodes(), func(n *node) bool {
 		b := n.serving.Load()
@@ -280,7 +280,7 @@ func (a *archive) awaitOrder(ctx context.Context) bool {
 }
 
 // ofDeletedTopic describes an object of a deleted topic, if there is one.
-func (a *archive) ofDeletedTopic(image *cluster.Image) string {
+func (a *archive) ofDeletedTopic(image *metadata.Image) string {
 	for _, name := range a.bucket.Names() {
 		if parts := strings.Split(name, "/"); parts[0] == catalog.Root {
 			if id, ok := catalog.ParseTopicFolder(parts[1]); ok && image.Topics[id] == nil {
@@ -292,7 +292,7 @@ func (a *archive) ofDeletedTopic(image *cluster.Image) string {
 }
 
 // excess describes an object or a file of a partition that should be gone, if there is one.
-func (a *archive) excess(image *cluster.Image) string {
+func (a *archive) excess(image *metadata.Image) string {
 	leaders, names := a.leaders(), a.bucket.Names()
 	for _, t := range image.SortedTopics() {
 		for number := 0; number < len(t.Partitions) && !t.Internal(); number++ {

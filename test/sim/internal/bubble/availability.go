@@ -55,7 +55,7 @@ type availability struct {
 	lacking map[raft.GroupID]time.Duration // since when a partition has had no leader, and no reason for that
 }
 
-func (a *availability) look(image *cluster.Image, now time.Duration) {
+func (a *availability) look(image *metadata.Image, now time.Duration) {
 	members := a.memberNodes()
 	var well []raft.NodeID
 	for _, n := range members {

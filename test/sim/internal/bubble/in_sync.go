@@ -39,7 +39,7 @@ type view struct {
 	by *instance
 }
 
-func (c *inSync) look(image *cluster.Image, now time.Duration) {
+func (c *inSync) look(image *metadata.Image, now time.Duration) {
 	if image.Version < c.version {
 		return // the nodes with the latest metadata are down
 	}

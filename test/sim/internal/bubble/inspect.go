@@ -51,7 +51,7 @@ func (w *World) inspect() {
 }
 
 // orphan describes a log that a node should have deleted, if there is one.
-func (w *World) orphan(image *cluster.Image) string {
+func (w *World) orphan(image *metadata.Image) string {
 	for _, n := range w.memberNodes() {
 		dirs, _ := n.disk.Files().ReadDir(partition.LogsDir)
 		for _, dir := range dirs {

@@ -35,7 +35,7 @@ const (
 // report is a node's report of the backup, with the store as it was then.
 type report struct {
 	check.Vouch
-	image *cluster.Image
+	image *metadata.Image
 	store storeState
 }
 
@@ -231,7 +231,7 @@ func (a *archive) restoreTo(ctx context.Context, r *report, from *bucket.Bucket)
 }
 
 // partitions reads the files of a topic, which may be nil.
-func (n *node) partitions(t *cluster.Topic) map[int32]check.Partition {
+func (n *node) partitions(t *metadata.Topic) map[int32]check.Partition {
 	all := map[int32]check.Partition{}
 	for number := int32(0); t != nil && int(number) < len(t.Partitions); number++ {
 		id, p := raft.GroupID{Topic: t.ID, Partition: number}, check.Partition{IDs: map[string]bool{}}

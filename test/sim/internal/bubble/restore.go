@@ -82,7 +82,7 @@ func (w *World) restoreTopic(ctx context.Context) bool {
 	}
 	w.Cover("archive", string(plan.TopicRestored))
 	return w.Afterwards(ctx, check.NoRestore, func(c *work.Client) error {
-		return w.RestoreTopic(c, name, func() (*cluster.Topic, int64, error) {
+		return w.RestoreTopic(c, name, func() (*metadata.Topic, int64, error) {
 			reader, err := backup.Open(ctx, w.open(w.archive.bucket, 0), backup.Latest)
 			if err != nil {
 				return nil, 0, err

@@ -184,7 +184,7 @@ func (w *World) leaderships() (all []raft.Leadership) {
 
 // allLed reports whether each running broker knows a working leader of each partition and shard.
 func (w *World) allLed() bool {
-	return w.everywhere(func(s *server.Server, t *cluster.Topic, number int32) bool {
+	return w.everywhere(func(s *server.Server, t *metadata.Topic, number int32) bool {
 		known := s.Leader(t.ID, number)
 		if known.Leader == raft.NoNode {
 			return false
@@ -202,13 +202,13 @@ func (w *World) healthy() bool {
 			return false
 		}
 	}
-	return w.everywhere(func(s *server.Server, t *cluster.Topic, number int32) bool {
+	return w.everywhere(func(s *server.Server, t *metadata.Topic, number int32) bool {
 		return !slices.ContainsFunc(t.Partitions[number].Replicas, func(n raft.NodeID) bool { return !s.InSync(n, t.ID, number) })
 	}) && w.allLed()
 }
 
 // everywhere reports whether a condition holds at each running broker for each partition and shard.
-func (w *World) everywhere(holds func(s *server.Server, t *cluster.Topic, number int32) bool) bool {
+func (w *World) everywhere(holds func(s *server.Server, t *metadata.Topic, number int32) bool) bool {
 	topics := w.newest().Image().Topics
 	for _, n := range w.memberNodes() {
 		s := n.server()

@@ -47,15 +47,15 @@ func newSpace(w *World) *space {
 	}
 }
 
-func (s *space) look(image *cluster.Image, now time.Duration) {
+func (s *space) look(image *metadata.Image, now time.Duration) {
 	s.steady.look(image, now)
-	shards := image.Topics[cluster.CoordinatorTopic]
+	shards := image.Topics[metadata.CoordinatorTopic]
 	for number := 0; shards != nil && number < len(shards.Partitions); number++ {
 		if _, works := s.workingLeader(shards, int32(number), now); !works {
 			s.blocked = now
 		}
 	}
-	if s.plan.Inherits() && image.Feature(cluster.FeatureQueue) < cluster.PauseLevel {
+	if s.plan.Inherits() && image.Feature(metadata.FeatureQueue) < metadata.PauseLevel {
 		s.blocked = now
 	}
 	if now-s.looked < spaceInterval {
@@ -69,7 +69,7 @@ func (s *space) look(image *cluster.Image, now time.Duration) {
 	}
 }
 
-func (s *space) lookAtQueue(w plan.Work, t *cluster.Topic, now time.Duration) {
+func (s *space) lookAtQueue(w plan.Work, t *metadata.Topic, now time.Duration) {
 	since := now - work.FreeingTime(s.plan)
 	// A changed config may leave segments of any size.
 	judges := w.Stays() && s.blocked < since && !s.plan.Has(plan.AlterTopic)

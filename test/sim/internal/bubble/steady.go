@@ -52,7 +52,7 @@ func (s *steady) aftermath() time.Duration {
 	return 0
 }
 
-func (s *steady) look(image *cluster.Image, now time.Duration) {
+func (s *steady) look(image *metadata.Image, now time.Duration) {
 	note := func(h *harm) {
 		if ended := h.ended.Load(); h.faults.Load() > 0 || ended != s.ended[h] {
 			s.ended[h], s.since[h] = ended, now+s.aftermath()
@@ -79,7 +79,7 @@ func (s *steady) isWell(node raft.NodeID, since time.Duration) bool {
 }
 
 // workingLeader returns the leader of a partition, if it and a majority are well.
-func (s *steady) workingLeader(t *cluster.Topic, number int32, now time.Duration) (raft.Leadership, bool) {
+func (s *steady) workingLeader(t *metadata.Topic, number int32, now time.Duration) (raft.Leadership, bool) {
 	p := t.Partitions[number]
 	well := slices.DeleteFunc(slices.Clone(p.Replicas), func(n raft.NodeID) bool { return !s.isWell(n, now) })
 	for _, n := range well {
@@ -91,7 +91,7 @@ func (s *steady) workingLeader(t *cluster.Topic, number int32, now time.Duration
 }
 
 // follow extends or ends the period of a partition, or begins one.
-func (s *steady) follow(t *cluster.Topic, number int32, now time.Duration) {
+func (s *steady) follow(t *metadata.Topic, number int32, now time.Duration) {
 	id := raft.GroupID{Topic: t.ID, Partition: number}
 	leader, works := s.workingLeader(t, number, now)
 	switch last := s.periods[id]; {

@@ -20,7 +20,7 @@ func (w *World) watch(ctx context.Context) {
 	available := availability{w, map[int32]int64{}, map[raft.GroupID]time.Duration{}}
 	synced := inSync{World: w, seenOut: map[view]time.Duration{}}
 	space := newSpace(w)
-	image := cluster.NewImage()
+	image := metadata.NewImage()
 	for looks := 0; timers.Sleep(ctx, lookInterval); looks++ {
 		// Brokers that have just started know nothing until the metadata has a leader.
 		if s := w.newest(); s != nil && s.Image().Version > image.Version {

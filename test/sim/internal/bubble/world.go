@@ -208,7 +208,7 @@ func (w *World) newest() (newest *server.Server) {
 }
 
 // topic returns the newest metadata of a topic, or nil.
-func (w *World) topic(name string) *cluster.Topic {
+func (w *World) topic(name string) *metadata.Topic {
 	if s := w.newest(); s != nil {
 		return s.Image().TopicsByName[name]
 	}

@@ -62,7 +62,9 @@ func (d *Director) Afterwards(ctx context.Context, kind check.Kind, f func(*work
 
 // RestoreTopic deletes a topic, and brings it back as `balsa restore --running` does. find returns
 // the topic as the backup last had it.
-func (d *Director) RestoreTopic(c *work.Client, name string, find func() (old *cluster.Topic, point int64, err error)) error {
+func (d *Director) RestoreTopic(
+	c *work.Client, name string, find func() (old *metadata.Topic, point int64, err error),
+) error {
 	time.Sleep(plan.BackupLag)
 	now := d.Env.History.Now()
 	loss := check.Loss{At: now, Safe: now - plan.BackupLag, Even: true, Restored: now, Deleted: name}
@@ -75,8 +77,8 @@ func (d *Director) RestoreTopic(c *work.Client, name string, find func() (old *c
 	if err != nil {
 		return fmt.Errorf("find %s in the backup: %w", name, err)
 	}
-	order := cluster.RestoreOrder{Topic: old.ID, Point: point, Partitions: int32(len(old.Partitions))}
-	configs := map[string]*string{cluster.ConfigRestore: new(order.String())}
+	order := metadata.RestoreOrder{Topic: old.ID, Point: point, Partitions: int32(len(old.Partitions))}
+	configs := map[string]*string{metadata.ConfigRestore: new(order.String())}
 	for config, value := range old.OwnConfigs() {
 		configs[config] = &value
 	}
