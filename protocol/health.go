@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"time"
 
+	"balsa/protocol/tagged"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Health is a broker's report about itself in TagHealth. Zero means that a number is not known.
+// Health is a broker's report about itself in tagged.Health. Zero means that a number is not known.
 // Fields are added, but never change their meaning, because broker and client may have different
 // releases.
 type Health struct {
@@ -196,21 +198,21 @@ type Unguarded struct {
 	Users int `json:"users,omitempty"` // whose passwords it does not ask for
 }
 
-// SetHealthTag adds TagHealth.
+// SetHealthTag adds tagged.Health.
 func SetHealthTag(tags *kmsg.Tags, h Health) error {
 	value, err := json.Marshal(h)
 	if err != nil {
 		return fmt.Errorf("encode the health of node %d: %w", h.Node, err)
 	}
-	tags.Set(TagHealth, value)
+	tags.Set(tagged.Health, value)
 	return nil
 }
 
-// HealthTag returns the value of TagHealth, or nil if there is no such field or it is malformed.
+// HealthTag returns the value of tagged.Health, or nil if there is no such field or it is malformed.
 func HealthTag(tags *kmsg.Tags) (h *Health) {
 	tags.Each(func(t uint32, value []byte) {
 		var found Health
-		if t == TagHealth && json.Unmarshal(value, &found) == nil {
+		if t == tagged.Health && json.Unmarshal(value, &found) == nil {
 			h = &found
 		}
 	})

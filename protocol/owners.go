@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"balsa/protocol/tagged"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -35,39 +37,39 @@ const (
 	OwnerBlocked = "blocked" // the group's dead letters are not written
 )
 
-// SetOwnerProblemsTag adds TagOwnerProblems.
+// SetOwnerProblemsTag adds tagged.OwnerProblems.
 func SetOwnerProblemsTag(tags *kmsg.Tags, problems []OwnerProblem) error {
 	value, err := json.Marshal(problems)
 	if err != nil {
 		return fmt.Errorf("encode the problems of owners: %w", err)
 	}
-	tags.Set(TagOwnerProblems, value)
+	tags.Set(tagged.OwnerProblems, value)
 	return nil
 }
 
-// OwnerProblemsTag returns the value of TagOwnerProblems. ok is false if there is no such field or
+// OwnerProblemsTag returns the value of tagged.OwnerProblems. ok is false if there is no such field or
 // it is malformed.
 func OwnerProblemsTag(tags *kmsg.Tags) (problems []OwnerProblem, ok bool) {
 	tags.Each(func(t uint32, value []byte) {
-		if t == TagOwnerProblems {
+		if t == tagged.OwnerProblems {
 			ok = json.Unmarshal(value, &problems) == nil
 		}
 	})
 	return problems, ok
 }
 
-// SetScheduleProblemsTag adds TagScheduleProblems, if there are any.
+// SetScheduleProblemsTag adds tagged.ScheduleProblems, if there are any.
 func SetScheduleProblemsTag(tags *kmsg.Tags, problems []ScheduleProblem) {
 	if value, err := json.Marshal(problems); err == nil && len(problems) > 0 { // strings cannot fail
-		tags.Set(TagScheduleProblems, value)
+		tags.Set(tagged.ScheduleProblems, value)
 	}
 }
 
-// ScheduleProblemsTag returns the value of TagScheduleProblems, or nil if there is no such field or it
+// ScheduleProblemsTag returns the value of tagged.ScheduleProblems, or nil if there is no such field or it
 // is malformed.
 func ScheduleProblemsTag(tags *kmsg.Tags) (problems []ScheduleProblem) {
 	tags.Each(func(t uint32, value []byte) {
-		if t == TagScheduleProblems && json.Unmarshal(value, &problems) != nil {
+		if t == tagged.ScheduleProblems && json.Unmarshal(value, &problems) != nil {
 			problems = nil
 		}
 	})

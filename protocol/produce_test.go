@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"balsa/protocol/tagged"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -21,8 +23,8 @@ func produced(version int16) *kmsg.ProduceResponse {
 	}
 	written := kmsg.NewProduceResponseTopicPartition()
 	written.Partition, written.BaseOffset, written.LogAppendTime, written.LogStartOffset = 300, 1<<40, 1_700_000_000_000, 17
-	SetRepeatedTag(&written.UnknownTags, TagRepeated, []Repeated{{0, 9}, {7, 1 << 40}})
-	SetRepeatedTag(&failed.UnknownTags, TagRepeated, nil)
+	SetRepeatedTag(&written.UnknownTags, tagged.Repeated, []Repeated{{0, 9}, {7, 1 << 40}})
+	SetRepeatedTag(&failed.UnknownTags, tagged.Repeated, nil)
 	t := kmsg.NewProduceResponseTopic()
 	t.Topic, t.TopicID, t.Partitions = "topic", [16]byte{1, 2, 3}, []kmsg.ProduceResponseTopicPartition{failed, written}
 	resp := kmsg.NewPtrProduceResponse()

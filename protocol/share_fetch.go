@@ -3,6 +3,8 @@ package protocol
 import (
 	"encoding/binary"
 
+	"balsa/protocol/tagged"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -34,16 +36,16 @@ type ShareFetchPartition struct {
 	CurrentLeaderEpoch      int32
 	RecordBytes             int32 // length of the record batches; 0 is encoded as empty, never as null
 	Acquired                []AcquiredRecords
-	StateEpoch              int64             // TagStateEpoch; 0: none
-	Unsent                  []AcquiredRecords // TagUnsent
-	MaxPriority             uint8             // TagMaxPriority; 0: none
+	StateEpoch              int64             // tagged.StateEpoch; 0: none
+	Unsent                  []AcquiredRecords // tagged.Unsent
+	MaxPriority             uint8             // tagged.MaxPriority; 0: none
 }
 
 // AcquiredRecords is a range of acquired records and how often they have been delivered.
 type AcquiredRecords struct {
 	FirstOffset, LastOffset int64 // inclusive
 	DeliveryCount           int16
-	FirstDelivery           int64 // TagFirstDelivery; 0: none
+	FirstDelivery           int64 // tagged.FirstDelivery; 0: none
 }
 
 // NewShareFetchPartition returns a ShareFetchPartition without error, leader or records.
@@ -97,7 +99,7 @@ func (e *shareFetchEncoder) partition(p *ShareFetchPartition) {
 	e.partitionTags(p)
 }
 
-// unsentLen is the length of a range in TagUnsent: two offsets and a delivery count.
+// unsentLen is the length of a range in tagged.Unsent: two offsets and a delivery count.
 const unsentLen = 8 + 8 + 2
 
 func (e *shareFetchEncoder) partitionTags(p *ShareFetchPartition) {
@@ -105,12 +107,12 @@ func (e *shareFetchEncoder) partitionTags(p *ShareFetchPartition) {
 	e.noTags()
 	if p.StateEpoch != 0 {
 		e.dst[count]++
-		e.dst = append(binary.AppendUvarint(e.dst, TagStateEpoch), 8)
+		e.dst = append(binary.AppendUvarint(e.dst, tagged.StateEpoch), 8)
 		e.int64(p.StateEpoch)
 	}
 	if len(p.Unsent) > 0 {
 		e.dst[count]++
-		e.dst = binary.AppendUvarint(binary.AppendUvarint(e.dst, TagUnsent), uint64(unsentLen*len(p.Unsent)))
+		e.dst = binary.AppendUvarint(binary.AppendUvarint(e.dst, tagged.Unsent), uint64(unsentLen*len(p.Unsent)))
 	}
 	for _, a := range p.Unsent {
 		e.int64(a.FirstOffset)
@@ -119,15 +121,15 @@ func (e *shareFetchEncoder) partitionTags(p *ShareFetchPartition) {
 	}
 	if p.MaxPriority != 0 {
 		e.dst[count]++
-		e.dst = append(binary.AppendUvarint(e.dst, TagMaxPriority), 8)
+		e.dst = append(binary.AppendUvarint(e.dst, tagged.MaxPriority), 8)
 		e.int64(int64(p.MaxPriority))
 	}
 }
 
-// UnsentTag returns the records in TagUnsent, or nil if there is no such field.
+// UnsentTag returns the records in tagged.Unsent, or nil if there is no such field.
 func UnsentTag(tags *kmsg.Tags) (all []AcquiredRecords) {
 	tags.Each(func(t uint32, value []byte) {
-		for ; t == TagUnsent && len(value) >= unsentLen; value = value[unsentLen:] {
+		for ; t == tagged.Unsent && len(value) >= unsentLen; value = value[unsentLen:] {
 			all = append(all, AcquiredRecords{
 				FirstOffset: int64(binary.BigEndian.Uint64(value)), LastOffset: int64(binary.BigEndian.Uint64(value[8:])),
 				DeliveryCount: int16(binary.BigEndian.Uint16(value[16:])),
@@ -144,7 +146,7 @@ func (e *shareFetchEncoder) firstDelivery(at int64) {
 		return
 	}
 	e.dst = append(e.dst, 1)
-	e.dst = binary.AppendUvarint(e.dst, TagFirstDelivery)
+	e.dst = binary.AppendUvarint(e.dst, tagged.FirstDelivery)
 	e.dst = append(e.dst, 8)
 	e.int64(at)
 }

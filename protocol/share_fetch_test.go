@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"balsa/protocol/tagged"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -66,7 +68,7 @@ func randomSharePartition(rng *rand.Rand) (ShareFetchPartition, kmsg.ShareFetchR
 		ka.FirstOffset, ka.LastOffset, ka.DeliveryCount = a.FirstOffset, a.LastOffset, a.DeliveryCount
 		if rng.IntN(2) == 0 {
 			a.FirstDelivery = rng.Int64()
-			SetCountTag(&ka.UnknownTags, TagFirstDelivery, a.FirstDelivery)
+			SetCountTag(&ka.UnknownTags, tagged.FirstDelivery, a.FirstDelivery)
 		}
 		p.Acquired, kp.AcquiredRecords = append(p.Acquired, a), append(kp.AcquiredRecords, ka)
 	}

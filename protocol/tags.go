@@ -6,60 +6,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/protocol/tagged"
-)
 
-// These tagged fields extend Kafka's messages. The same number means different things in different
-// messages. Package [tagged] says which message carries each field, and what it means.
-const (
-	TagVisibility        = tagged.Visibility
-	TagKeyRecords        = tagged.KeyRecords
-	TagWantOverLimit     = tagged.WantOverLimit
-	TagRenewLock         = tagged.RenewLock
-	TagReleaseDelay      = tagged.ReleaseDelay
-	TagReturn            = tagged.Return
-	TagCancel            = tagged.Cancel
-	TagWorkerError       = tagged.WorkerError
-	TagPurge             = tagged.Purge
-	TagDelivery          = tagged.Delivery
-	TagFirstDelivery     = tagged.FirstDelivery
-	TagStateEpoch        = tagged.StateEpoch
-	TagUnsent            = tagged.Unsent
-	TagMaxPriority       = tagged.MaxPriority
-	TagInFlight          = tagged.InFlight
-	TagDelayed           = tagged.Delayed
-	TagDeadLettering     = tagged.DeadLettering
-	TagDecided           = tagged.Decided
-	TagWantDecided       = tagged.WantDecided
-	TagReport            = tagged.Report
-	TagWantReport        = tagged.WantReport
-	TagFiltered          = tagged.Filtered
-	TagPaused            = tagged.Paused
-	TagDeadLetterTopic   = tagged.DeadLetterTopic
-	TagStates            = tagged.States
-	TagWantStates        = tagged.WantStates
-	TagLastTick          = tagged.LastTick
-	TagWantLastTick      = tagged.WantLastTick
-	TagIsQueue           = tagged.IsQueue
-	TagWantIsQueue       = tagged.WantIsQueue
-	TagGather            = tagged.Gather
-	TagAccessKey         = tagged.AccessKey
-	TagReason            = tagged.Reason
-	TagRepeated          = tagged.Repeated
-	TagWantRepeated      = tagged.WantRepeated
-	TagSQSPort           = tagged.SQSPort
-	TagWantSQSPort       = tagged.WantSQSPort
-	TagHealth            = tagged.Health
-	TagWantHealth        = tagged.WantHealth
-	TagTotalSize         = tagged.TotalSize
-	TagOwnerProblems     = tagged.OwnerProblems
-	TagWantOwnerProblems = tagged.WantOwnerProblems
-	TagScheduleProblems  = tagged.ScheduleProblems
-	TagAdopt             = tagged.Adopt
-	TagAdopted           = tagged.Adopted
-	TagForeignTopic      = tagged.ForeignTopic
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // SetMillisTag adds a tagged field with a duration of at most 24 days, in milliseconds.
@@ -83,18 +32,18 @@ func MillisTag(tags *kmsg.Tags, tag uint32) (d time.Duration, err error) {
 	return d, err
 }
 
-// SetDeliveryTag adds TagDelivery. A count of 0 means that it is not known, and adds nothing.
+// SetDeliveryTag adds tagged.Delivery. A count of 0 means that it is not known, and adds nothing.
 func SetDeliveryTag(tags *kmsg.Tags, count int16) {
 	if count > 0 {
-		tags.Set(TagDelivery, binary.BigEndian.AppendUint16(nil, uint16(count)))
+		tags.Set(tagged.Delivery, binary.BigEndian.AppendUint16(nil, uint16(count)))
 	}
 }
 
-// DeliveryTag returns the count in TagDelivery, or 0 if there is no such field. It returns
+// DeliveryTag returns the count in tagged.Delivery, or 0 if there is no such field. It returns
 // ErrMalformed if the value is not a positive int16.
 func DeliveryTag(tags *kmsg.Tags) (count int16, err error) {
 	tags.Each(func(t uint32, value []byte) {
-		if t != TagDelivery {
+		if t != tagged.Delivery {
 			return
 		}
 		if len(value) == 2 {

@@ -25,7 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"balsa/internal/testenv"
-	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/server/auth/clusterca"
 	"balsa/server/auth/tlsfiles"
 	"balsa/server/config"
@@ -106,7 +106,7 @@ func (o *outsiders) create(client *kgo.Broker, accessKey bool, owner string) *km
 	o.Helper()
 	req := kmsg.NewPtrCreateDelegationTokenRequest()
 	if req.OwnerPrincipalName = &owner; accessKey {
-		req.UnknownTags.Set(protocol.TagAccessKey, nil)
+		req.UnknownTags.Set(tagged.AccessKey, nil)
 	}
 	resp, err := req.RequestWith(o.Context(), client)
 	o.check(err)

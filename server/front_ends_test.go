@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"balsa/protocol"
 	"balsa/protocol/acl"
+	"balsa/protocol/tagged"
 	"balsa/server/access"
 	"balsa/server/config"
 	"balsa/server/control/membership"
@@ -86,7 +86,7 @@ type credential struct {
 func (d *testFrontEnds) createToken(user string, accessKey bool) credential {
 	req := kmsg.NewPtrCreateDelegationTokenRequest()
 	if accessKey {
-		req.UnknownTags.Set(protocol.TagAccessKey, nil)
+		req.UnknownTags.Set(tagged.AccessKey, nil)
 	}
 	resp := d.request(user, req).(*kmsg.CreateDelegationTokenResponse)
 	token := d.server.Image().Tokens[resp.TokenID]

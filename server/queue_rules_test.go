@@ -22,6 +22,7 @@ import (
 	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 	"balsa/server/access"
 	"balsa/server/config"
 	"balsa/server/sqs/wire"
@@ -181,7 +182,7 @@ func (n queueNode) receiptBeforeAReset() {
 func (n queueNode) refusesMemberOf(old queue.Receipt) {
 	req, p := kmsg.NewPtrShareFetchRequest(), kmsg.NewShareFetchRequestTopicPartition()
 	req.GroupID, req.MemberID, req.MaxRecords, req.MaxBytes = &old.Group, &old.Member, 1, 1<<20
-	protocol.SetCountTag(&p.UnknownTags, protocol.TagStateEpoch, 1)
+	protocol.SetCountTag(&p.UnknownTags, tagged.StateEpoch, 1)
 	client := n.server.Client(access.Caller{Principal: acl.Anonymous})
 	topics, err := kmsg.NewPtrMetadataRequest().RequestWith(n.Context(), client)
 	n.must(err)

@@ -12,6 +12,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // patient is a cluster with the faults that a test gives it.
@@ -77,7 +78,7 @@ func (p *patient) describeLogDirs(req kmsg.Request) kmsg.Response {
 		p.health(h.Node, &h, &disk)
 	}
 	resp.Dirs = append(resp.Dirs, disk)
-	if !protocol.HasTag(&req.(*kmsg.DescribeLogDirsRequest).UnknownTags, protocol.TagWantHealth) {
+	if !protocol.HasTag(&req.(*kmsg.DescribeLogDirsRequest).UnknownTags, tagged.WantHealth) {
 		p.Error("the doctor does not ask for the health")
 	}
 	if err := protocol.SetHealthTag(&resp.UnknownTags, h); err != nil {

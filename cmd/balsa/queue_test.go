@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/protocol"
 	"balsa/protocol/queue"
+	"balsa/protocol/tagged"
 )
 
 func TestQueueCommands(t *testing.T) {
@@ -188,7 +188,7 @@ func TestQueueExecOfNoCommand(t *testing.T) {
 	k.cluster.ControlKey(int16(kmsg.ShareAcknowledge), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.cluster.KeepControl()
 		req.(*kmsg.ShareAcknowledgeRequest).UnknownTags.Each(func(tag uint32, _ []byte) {
-			if tag == protocol.TagReturn {
+			if tag == tagged.Return {
 				returned.Add(1)
 			}
 		})

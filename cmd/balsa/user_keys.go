@@ -23,6 +23,7 @@ import (
 	"balsa/protocol"
 	"balsa/protocol/acl"
 	"balsa/protocol/kafkaerr"
+	"balsa/protocol/tagged"
 	"balsa/server/metadata"
 )
 
@@ -104,7 +105,7 @@ func export(w io.Writer, name, value string) {
 func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (accessKey, error) {
 	req := kmsg.NewPtrCreateDelegationTokenRequest()
 	req.MaxLifetimeMillis = -1
-	req.UnknownTags.Set(protocol.TagAccessKey, nil)
+	req.UnknownTags.Set(tagged.AccessKey, nil)
 	owner := cmp.Or(c.Name, c.ConnectedUser())
 	if owner != c.ConnectedUser() {
 		if err := expectUser(ctx, c.Operator(client), owner, true); err != nil {
@@ -118,9 +119,9 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	switch {
-	case errors.Is(err, kerr.PolicyViolation) && protocol.HasTag(&resp.UnknownTags, protocol.TagReason):
+	case errors.Is(err, kerr.PolicyViolation) && protocol.HasTag(&resp.UnknownTags, tagged.Reason):
 		resp.UnknownTags.Each(func(tag uint32, reason []byte) {
-			if tag == protocol.TagReason {
+			if tag == tagged.Reason {
 				err = kafkaerr.Explained(err, string(reason))
 			}
 		})
@@ -145,9 +146,9 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 // not tell, it is the port of `make run` and of the documentation.
 func sqsPort(ctx context.Context, client *kgo.Client) string {
 	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(protocol.TagWantSQSPort, nil)
+	req.UnknownTags.Set(tagged.WantSQSPort, nil)
 	if resp, err := req.RequestWith(ctx, client.SeedBrokers()[0]); err == nil {
-		if port, ok := protocol.CountTag(&resp.UnknownTags, protocol.TagSQSPort); ok {
+		if port, ok := protocol.CountTag(&resp.UnknownTags, tagged.SQSPort); ok {
 			return strconv.FormatInt(port, 10)
 		}
 	}

@@ -34,7 +34,7 @@ type LocalLeaders[Caller any] interface {
 	Leaders(caller Caller, topic string) (_ Leaders, ok bool)
 }
 
-// Versioned is a peer.Message that decides which version of the metadata its call requires.
+// Versioned is a wire.Message that decides which version of the metadata its call requires.
 type Versioned interface {
 	// RequiredMetadata gets the caller's version, or 0 if its release sends no basis. A starting
 	// broker needs the caller's version in any case, because its own may be of any age.

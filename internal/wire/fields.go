@@ -2,10 +2,13 @@ package wire
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
+
+	"balsa/internal/invariant"
 )
 
 // Message is a value with a binary layout. Fields passes each field to f, in the order of the
@@ -148,6 +151,21 @@ func (f *Fields) Rest(v *[]byte) {
 	}
 }
 
+// JSON is a value as JSON, up to the end of the message.
+func (f *Fields) JSON(v any) {
+	var b []byte
+	var err error
+	if !f.Reading() {
+		b, err = json.Marshal(v)
+		invariant.Check(err == nil, "encode %T: %v", v, err)
+	}
+	if f.Rest(&b); f.Reading() {
+		if err := json.Unmarshal(b, v); err != nil {
+			f.Fail(err)
+		}
+	}
+}
+
 // Byte is a number in one byte.
 func Byte[T ~uint8 | ~int8 | ~int](f *Fields, v *T) {
 	if f.w != nil {
@@ -180,6 +198,16 @@ func Uint[T ~uint16 | ~uint32 | ~uint64](f *Fields, v *T) {
 	if *v = T(n); uint64(*v) != n {
 		f.r.Fail(fmt.Errorf("number %d is out of range", n))
 		*v = 0
+	}
+}
+
+// Fixed16 is a number in two bytes, big endian.
+func Fixed16[T ~int16 | ~uint16](f *Fields, v *T) {
+	high, low := uint8(uint16(*v)>>8), uint8(*v)
+	Byte(f, &high)
+	Byte(f, &low)
+	if f.Reading() {
+		*v = T(high)<<8 | T(low)
 	}
 }
 
@@ -290,4 +318,29 @@ func (f *Fields) StringMap(m *map[string]string) {
 	if f.r != nil && len(*m) == 0 {
 		*m = nil
 	}
+}
+
+// Entries are the entries of a map, in any order, up to the end of the message.
+func Entries[K comparable, V any](f *Fields, m *map[K]V, entry func(*K, *V)) {
+	if !f.Reading() {
+		for k, v := range *m {
+			entry(&k, &v)
+		}
+		return
+	}
+	*m = map[K]V{}
+	for f.More() {
+		var k K
+		var v V
+		entry(&k, &v)
+		(*m)[k] = v
+	}
+}
+
+// Nothing reports whether the message has no bytes. When writing, absent says so.
+func (f *Fields) Nothing(absent bool) bool {
+	if f.Reading() {
+		return !f.More()
+	}
+	return absent
 }

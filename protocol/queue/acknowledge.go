@@ -282,18 +282,18 @@ func (m *Member) acknowledgeAt(
 	req.IsRenewAck = kind == Renew
 	switch {
 	case kind == Renew && span > 0:
-		protocol.SetMillisTag(&req.UnknownTags, protocol.TagRenewLock, span)
+		protocol.SetMillisTag(&req.UnknownTags, tagged.RenewLock, span)
 	case kind == Release && span > 0:
-		protocol.SetMillisTag(&req.UnknownTags, protocol.TagReleaseDelay, span)
+		protocol.SetMillisTag(&req.UnknownTags, tagged.ReleaseDelay, span)
 	case kind == Return:
-		req.UnknownTags.Set(protocol.TagReturn, nil)
+		req.UnknownTags.Set(tagged.Return, nil)
 		kind = Release
 	case kind == Unlock:
 		req.UnknownTags.Set(tagged.KeepReceipt, nil)
 		kind = Release
 	}
 	if how.reason != "" {
-		req.UnknownTags.Set(protocol.TagWorkerError, []byte(how.reason))
+		req.UnknownTags.Set(tagged.WorkerError, []byte(how.reason))
 	}
 	for _, from := range slices.SortedFunc(maps.Keys(receipts), source.compare) {
 		p := kmsg.NewShareAcknowledgeRequestTopicPartition()

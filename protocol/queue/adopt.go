@@ -9,6 +9,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/kafkaerr"
+	"balsa/protocol/tagged"
 )
 
 // ErrNoOwners means that the brokers keep no owners: they do not enforce ACLs, or run an earlier
@@ -47,7 +48,7 @@ func (q *Queues) Adopt(ctx context.Context, group, topic string) (deadLetters st
 func (q *Queues) AdoptHold(ctx context.Context, group, topic string) error {
 	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
-	resource.UnknownTags.Set(protocol.TagAdopt, []byte(topic))
+	resource.UnknownTags.Set(tagged.Adopt, []byte(topic))
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = append(req.Resources, resource)
 	resp, err := request[*kmsg.IncrementalAlterConfigsResponse](ctx, q.client, req)
@@ -55,7 +56,7 @@ func (q *Queues) AdoptHold(ctx context.Context, group, topic string) error {
 	if err == nil && len(resp.Resources) == 1 {
 		answer := &resp.Resources[0]
 		err = kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
-		adopted = protocol.HasTag(&answer.UnknownTags, protocol.TagAdopted)
+		adopted = protocol.HasTag(&answer.UnknownTags, tagged.Adopted)
 	}
 	if err != nil {
 		return fmt.Errorf("adopt group %s: %w", group, err)

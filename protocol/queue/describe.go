@@ -117,7 +117,7 @@ func (q *Queues) describe(ctx context.Context, decided bool, groups []string) (m
 		g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
 		g.GroupID = group
 		if decided {
-			g.UnknownTags.Set(protocol.TagWantDecided, nil)
+			g.UnknownTags.Set(tagged.WantDecided, nil)
 		}
 		req.Groups = append(req.Groups, g)
 	}
@@ -145,13 +145,13 @@ func states(topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) States {
 		result[topic.Topic] = map[int32]State{}
 		for _, p := range topic.Partitions {
 			state := State{Start: p.StartOffset, Lag: p.Lag, InFlight: -1, Delayed: -1, DeadLettering: -1}
-			state.Filtered = protocol.HasTag(&topic.UnknownTags, protocol.TagFiltered)
-			state.Paused = protocol.HasTag(&topic.UnknownTags, protocol.TagPaused)
+			state.Filtered = protocol.HasTag(&topic.UnknownTags, tagged.Filtered)
+			state.Paused = protocol.HasTag(&topic.UnknownTags, tagged.Paused)
 			if state.Err = kafkaerr.FromCode(p.ErrorCode, p.ErrorMessage); state.Err != nil {
 				state.Start, state.Lag = -1, -1
 			}
 			state.counts(&p.UnknownTags)
-			state.Decided = protocol.RangesTag(&p.UnknownTags, protocol.TagDecided)
+			state.Decided = protocol.RangesTag(&p.UnknownTags, tagged.Decided)
 			result[topic.Topic][p.Partition] = state
 		}
 	}
@@ -188,7 +188,7 @@ func (s States) filtered(topic string) bool {
 // counts reads the counts that only balsa's brokers send, in tagged fields.
 func (s *State) counts(tags *kmsg.Tags) {
 	for tag, count := range map[uint32]*int64{
-		protocol.TagInFlight: &s.InFlight, protocol.TagDelayed: &s.Delayed, protocol.TagDeadLettering: &s.DeadLettering,
+		tagged.InFlight: &s.InFlight, tagged.Delayed: &s.Delayed, tagged.DeadLettering: &s.DeadLettering,
 	} {
 		if n, ok := protocol.CountTag(tags, tag); ok {
 			*count = n

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // ForeignLettersError means that a call would have to change the dead-letter topic of a queue, which
@@ -26,7 +27,7 @@ func (q *Queues) foreignDeadLetters(ctx context.Context, groups []string) (topic
 	resources, err := q.describeConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, groups, []string{ConfigDeadLetters})
 	for _, r := range resources {
 		for _, c := range r.Configs {
-			if c.Name == ConfigDeadLetters && c.Value != nil && protocol.HasTag(&r.UnknownTags, protocol.TagForeignTopic) {
+			if c.Name == ConfigDeadLetters && c.Value != nil && protocol.HasTag(&r.UnknownTags, tagged.ForeignTopic) {
 				topics = append(topics, *c.Value)
 			}
 		}

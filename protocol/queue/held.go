@@ -12,6 +12,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/tagged"
 )
 
 // Held says why messages wait for a group although they are due.
@@ -89,7 +90,7 @@ func (q *Queues) askLeaders(
 ) (answer []kmsg.DescribeShareGroupOffsetsResponseGroupTopic, ok bool) {
 	g := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
 	g.GroupID, g.Topics = group, topics
-	g.UnknownTags.Set(protocol.TagWantReport, nil)
+	g.UnknownTags.Set(tagged.WantReport, nil)
 	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	req.Groups = append(req.Groups, g)
 	resp, err := request[*kmsg.DescribeShareGroupOffsetsResponse](ctx, q.client, req)
@@ -101,7 +102,7 @@ func (q *Queues) askLeaders(
 
 // reportIn returns the report in the tags of a partition. It is zero if the leader has sent none.
 func reportIn(tags *kmsg.Tags) (report keylimit.Report) {
-	if json.Unmarshal(protocol.BytesTag(tags, protocol.TagReport), &report) != nil {
+	if json.Unmarshal(protocol.BytesTag(tags, tagged.Report), &report) != nil {
 		return keylimit.Report{}
 	}
 	return report

@@ -14,6 +14,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 )
 
 // Search chooses among the messages that are not done for a group. The zero value chooses all.
@@ -178,17 +179,17 @@ func (in *Inspector) ask(ctx context.Context, partition int32, from int64) (stat
 		return states, err
 	}
 	var asked, told kmsg.Tags
-	asked.Set(protocol.TagWantStates, query)
+	asked.Set(tagged.WantStates, query)
 	if err := in.queues.followLeader(ctx, &in.topic, func(ctx context.Context) (err error) {
 		told, err = in.queues.askLeader(ctx, in.topic, partition, asked)
 		return err
 	}); err != nil {
 		return states, err
 	}
-	if !protocol.HasTag(&told, protocol.TagStates) {
+	if !protocol.HasTag(&told, tagged.States) {
 		return in.withoutStates(ctx, partition, from)
 	}
-	err = json.Unmarshal(protocol.BytesTag(&told, protocol.TagStates), &states)
+	err = json.Unmarshal(protocol.BytesTag(&told, tagged.States), &states)
 	return states, err
 }
 

@@ -17,6 +17,7 @@ import (
 	"balsa/protocol"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/acquired"
+	"balsa/protocol/tagged"
 )
 
 // link is a member's share session with one broker. Each request of a session carries its next
@@ -84,13 +85,13 @@ func (m *Member) fetch(ctx context.Context, l *link, limit int, wait time.Durati
 	req.MaxWaitMillis = timers.WaitMillis(wait)
 	req.MaxRecords, req.BatchSize = int32(min(limit, math.MaxInt32)), int32(min(limit, math.MaxInt32))
 	if m.config.Lock > 0 {
-		protocol.SetMillisTag(&req.UnknownTags, protocol.TagVisibility, m.config.Lock)
+		protocol.SetMillisTag(&req.UnknownTags, tagged.Visibility, m.config.Lock)
 	}
 	if m.config.KeyLimit > 1 {
-		protocol.SetCountTag(&req.UnknownTags, protocol.TagKeyRecords, int64(m.config.KeyLimit))
+		protocol.SetCountTag(&req.UnknownTags, tagged.KeyRecords, int64(m.config.KeyLimit))
 	}
 	if m.config.overLimit {
-		req.UnknownTags.Set(protocol.TagWantOverLimit, nil)
+		req.UnknownTags.Set(tagged.WantOverLimit, nil)
 	}
 	m.namePartitions(req, partitions, topics)
 	since := m.stranded.now()
@@ -118,7 +119,7 @@ func (m *Member) namePartitions(req *kmsg.ShareFetchRequest, partitions []source
 		p := kmsg.NewShareFetchRequestTopicPartition()
 		p.Partition = from.partition
 		if epoch, known := m.stranded.epoch(from); known {
-			protocol.SetCountTag(&p.UnknownTags, protocol.TagStateEpoch, epoch)
+			protocol.SetCountTag(&p.UnknownTags, tagged.StateEpoch, epoch)
 		} else if req.ShareSessionEpoch != 0 {
 			continue
 		}
@@ -197,7 +198,7 @@ func (m *Member) acquired(
 				err = fmt.Errorf("read records of %v: %w", from, failed)
 			}
 			found, missing := match(p.AcquiredRecords, records, failed == nil)
-			maxPriority, _ := protocol.CountTag(&p.UnknownTags, protocol.TagMaxPriority)
+			maxPriority, _ := protocol.CountTag(&p.UnknownTags, tagged.MaxPriority)
 			for k := range found {
 				found[k].maxPriority = uint8(maxPriority)
 				found[k].LockedUntil, found[k].Receipt = lockedUntil, m.Receipt(found[k])
@@ -228,7 +229,7 @@ func match(ranges []acquired.Range, records []*kgo.Record, complete bool) (messa
 	messages = slices.Grow(messages, int(min(count, int64(len(records)))))
 	missing = acquired.Match(ranges, records, complete, func(record *kgo.Record, in *acquired.Range) {
 		message := Message{Record: record, Deliveries: int(in.DeliveryCount)}
-		if at, ok := protocol.CountTag(&in.UnknownTags, protocol.TagFirstDelivery); ok {
+		if at, ok := protocol.CountTag(&in.UnknownTags, tagged.FirstDelivery); ok {
 			message.FirstReceived = time.UnixMilli(at)
 		}
 		messages = append(messages, message)

@@ -35,7 +35,7 @@ type MemberConfig struct {
 	Replaceable bool
 
 	pooled    bool // the member belongs to a Pool, so the group has read the queue already
-	overLimit bool // fetches have protocol.TagWantOverLimit
+	overLimit bool // fetches have tagged.WantOverLimit
 }
 
 // Member receives and acknowledges messages of one queue for one group.

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // testQueue is a topic "q" of three partitions with a leader each, and a group "g" that reads it from
@@ -416,7 +417,7 @@ func TestTagsOfOurOwn(t *testing.T) {
 	})
 	m := q.member(90 * time.Second)
 	got := q.receive(m, 1, time.Minute)
-	if tags := <-seen; len(tags) != 1 || tags[protocol.TagVisibility] != 90_000 {
+	if tags := <-seen; len(tags) != 1 || tags[tagged.Visibility] != 90_000 {
 		t.Errorf("a fetch has tags %v", tags)
 	}
 	for len(seen) > 0 {
@@ -425,7 +426,7 @@ func TestTagsOfOurOwn(t *testing.T) {
 	if failed := m.Acknowledge(t.Context(), Return, 0, places(got)); len(failed) > 0 {
 		t.Error(failed)
 	}
-	if tags := <-seen; len(tags) != 1 || tags[protocol.TagReturn] != 0 {
+	if tags := <-seen; len(tags) != 1 || tags[tagged.Return] != 0 {
 		t.Errorf("what nobody has seen is released with tags %v", tags)
 	}
 	got = q.receive(m, 1, time.Minute)
@@ -435,7 +436,7 @@ func TestTagsOfOurOwn(t *testing.T) {
 	for _, test := range []struct {
 		kind Kind
 		tag  uint32
-	}{{Renew, protocol.TagRenewLock}, {Release, protocol.TagReleaseDelay}} {
+	}{{Renew, tagged.RenewLock}, {Release, tagged.ReleaseDelay}} {
 		if failed := m.Acknowledge(t.Context(), test.kind, 5*time.Minute, places(got)); len(failed) > 0 {
 			t.Error(failed)
 		}
@@ -511,12 +512,12 @@ func TestDescribeReadsTags(t *testing.T) {
 		topic.Topic = "q"
 		p := kmsg.NewDescribeShareGroupOffsetsResponseGroupTopicPartition()
 		p.Partition, p.StartOffset, p.Lag = 1, 5, 9
-		p.UnknownTags.Set(protocol.TagInFlight, binary.BigEndian.AppendUint64(nil, 3))
-		p.UnknownTags.Set(protocol.TagDelayed, binary.BigEndian.AppendUint64(nil, 2))
-		p.UnknownTags.Set(protocol.TagDeadLettering, binary.BigEndian.AppendUint64(nil, 1))
+		p.UnknownTags.Set(tagged.InFlight, binary.BigEndian.AppendUint64(nil, 3))
+		p.UnknownTags.Set(tagged.Delayed, binary.BigEndian.AppendUint64(nil, 2))
+		p.UnknownTags.Set(tagged.DeadLettering, binary.BigEndian.AppendUint64(nil, 1))
 		p.UnknownTags.Set(99_999, []byte("unknown"))
-		if protocol.HasTag(&req.(*kmsg.DescribeShareGroupOffsetsRequest).Groups[0].UnknownTags, protocol.TagWantDecided) {
-			protocol.SetRangesTag(&p.UnknownTags, protocol.TagDecided, []protocol.OffsetRange{{First: 7, Last: 9}})
+		if protocol.HasTag(&req.(*kmsg.DescribeShareGroupOffsetsRequest).Groups[0].UnknownTags, tagged.WantDecided) {
+			protocol.SetRangesTag(&p.UnknownTags, tagged.Decided, []protocol.OffsetRange{{First: 7, Last: 9}})
 		}
 		topic.Partitions = append(topic.Partitions, p)
 		group.Topics = append(group.Topics, topic)

@@ -10,6 +10,7 @@ import (
 	"balsa/internal/timers"
 	"balsa/protocol"
 	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/tagged"
 )
 
 // PausedError means that messages cannot be moved, because their queue is paused.
@@ -122,7 +123,7 @@ func (q *Queues) leadersAgree(ctx context.Context, queue, group string, paused b
 		if t.Topic != queue && (group != queue || !paused) { // a subscription may have a pause of its own
 			continue
 		}
-		if t.Topic == queue && protocol.HasTag(&t.UnknownTags, protocol.TagPaused) != paused {
+		if t.Topic == queue && protocol.HasTag(&t.UnknownTags, tagged.Paused) != paused {
 			return false // the coordinator would still show the old state
 		}
 		for _, p := range t.Partitions {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // PurgeWaiting discards the messages that wait for the group with the queue's name, and returns their
@@ -57,11 +58,11 @@ func (q *Queues) purgePartition(ctx context.Context, t topic, partition int32) (
 	}
 	p := kmsg.NewShareAcknowledgeRequestTopicPartition()
 	p.Partition = partition
-	tags, err := q.acknowledgeTagged(ctx, leader, t.id, t.name, p, protocol.TagPurge)
+	tags, err := q.acknowledgeTagged(ctx, leader, t.id, t.name, p, tagged.Purge)
 	if err != nil {
 		return 0, err
 	}
-	n, ok := protocol.CountTag(tags, protocol.TagPurge)
+	n, ok := protocol.CountTag(tags, tagged.Purge)
 	if !ok {
 		return 0, fmt.Errorf("%w: node %d cannot purge waiting messages", kerr.UnsupportedVersion, leader)
 	}

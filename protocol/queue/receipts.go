@@ -83,7 +83,7 @@ func (q *Queues) Settle(ctx context.Context, kind Kind, span time.Duration, rece
 // Failure says why a worker has failed on messages, and whether they are released or rejected.
 type Failure struct {
 	// Reason is the worker's error. Status.LastError and DeadLetter.LastError have its first 1,000
-	// bytes. Brokers that do not know protocol.TagWorkerError ignore it.
+	// bytes. Brokers that do not know tagged.WorkerError ignore it.
 	Reason string
 	Reject bool          // give the messages up; otherwise they are released
 	Delay  time.Duration // of released messages

@@ -27,7 +27,7 @@ type Message struct {
 	FirstReceived time.Time
 	Receipt       Receipt
 
-	maxPriority uint8 // protocol.TagMaxPriority
+	maxPriority uint8 // tagged.MaxPriority
 }
 
 // answer is the result of a poll.

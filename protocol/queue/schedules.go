@@ -17,6 +17,7 @@ import (
 	"balsa/protocol"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/schedule"
+	"balsa/protocol/tagged"
 )
 
 var (
@@ -240,9 +241,9 @@ func (q *Queues) LastTick(ctx context.Context, queue, name string) (time.Time, e
 		return time.Time{}, err
 	}
 	var asked kmsg.Tags
-	protocol.SetCountTag(&asked, protocol.TagWantLastTick, schedule.Producer(name, stored.Created))
+	protocol.SetCountTag(&asked, tagged.WantLastTick, schedule.Producer(name, stored.Created))
 	told, err := q.askLeader(ctx, t, stored.Partition, asked)
-	switch ms, ok := protocol.CountTag(&told, protocol.TagLastTick); {
+	switch ms, ok := protocol.CountTag(&told, tagged.LastTick); {
 	case err != nil || !ok:
 		return time.Time{}, fmt.Errorf("read the last tick of %s: %w", name, cmp.Or(err, errors.ErrUnsupported))
 	case ms == 0:

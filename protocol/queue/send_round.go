@@ -306,7 +306,7 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 	to.Topic, to.TopicID = t.name, t.id
 	p := kmsg.NewProduceRequestTopicPartition()
 	p.Partition, p.Records = partition, b
-	p.UnknownTags.Set(protocol.TagWantRepeated, nil)
+	p.UnknownTags.Set(tagged.WantRepeated, nil)
 	if r.leaveRefused {
 		p.UnknownTags.Set(tagged.LeaveRefused, nil)
 	}
@@ -325,7 +325,7 @@ func (r *sendRound) produce(ctx context.Context, t topic, partition int32, b bat
 	}
 	result := stored{
 		first: answer.BaseOffset, refused: answer.ErrorRecords,
-		repeated: protocol.RepeatedTag(&answer.UnknownTags, protocol.TagRepeated),
+		repeated: protocol.RepeatedTag(&answer.UnknownTags, tagged.Repeated),
 	}
 	return result, kafkaerr.FromTagged(answer.ErrorCode, answer.ErrorMessage, &answer.UnknownTags)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // A message is stranded if it may be locked for a member although no caller got it. That happens
@@ -35,7 +36,7 @@ type stranded struct {
 	messages []strandedMessage
 	clock    int              // counts the messages that callers got
 	handed   map[source]int   // the clock at the latest message of a partition
-	epochs   map[source]int64 // protocol.TagStateEpoch of the first messages of a partition
+	epochs   map[source]int64 // tagged.StateEpoch of the first messages of a partition
 	closed   bool             // callers get no more messages
 }
 
@@ -69,7 +70,7 @@ func (s *stranded) handOut(r Receipt) {
 
 // learnEpoch notes the state epoch of a partition, unless it is known.
 func (s *stranded) learnEpoch(from source, tags *kmsg.Tags) {
-	epoch, ok := protocol.CountTag(tags, protocol.TagStateEpoch)
+	epoch, ok := protocol.CountTag(tags, tagged.StateEpoch)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.epochs == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // A leader that has just lost its partition names the message that it may have locked.
@@ -23,7 +24,7 @@ func TestUnsentMessageIsReturned(t *testing.T) {
 		topic, p := kmsg.NewShareFetchResponseTopic(), kmsg.NewShareFetchResponseTopicPartition()
 		topic.TopicID, p.ErrorCode = m.topicIDs()["q"], kerr.NotLeaderForPartition.Code
 		seven := binary.BigEndian.AppendUint64(nil, 7)
-		p.UnknownTags.Set(protocol.TagUnsent, append(append(seven, seven...), 0, 1))
+		p.UnknownTags.Set(tagged.Unsent, append(append(seven, seven...), 0, 1))
 		topic.Partitions = append(topic.Partitions, p)
 		resp.Topics = append(resp.Topics, topic)
 		return resp, nil, true
@@ -69,14 +70,14 @@ func TestMemberRetiresAfterAReset(t *testing.T) {
 	m := q.member(0)
 	m.config.pooled = true
 	var tags kmsg.Tags
-	protocol.SetCountTag(&tags, protocol.TagStateEpoch, 7)
+	protocol.SetCountTag(&tags, tagged.StateEpoch, 7)
 	m.stranded.learnEpoch(source{"q", 0}, &tags)
 	q.cluster.ControlKey(int16(kmsg.ShareFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		q.cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.ShareFetchResponse)
 		for _, topic := range req.(*kmsg.ShareFetchRequest).Topics {
 			for _, p := range topic.Partitions {
-				if epoch, _ := protocol.CountTag(&p.UnknownTags, protocol.TagStateEpoch); epoch == 7 {
+				if epoch, _ := protocol.CountTag(&p.UnknownTags, tagged.StateEpoch); epoch == 7 {
 					fenced := []kmsg.ShareFetchResponseTopicPartition{{Partition: p.Partition, ErrorCode: kerr.FencedStateEpoch.Code}}
 					resp.Topics = append(resp.Topics, kmsg.ShareFetchResponseTopic{TopicID: topic.TopicID, Partitions: fenced})
 				}

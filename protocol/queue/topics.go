@@ -160,14 +160,14 @@ func (q *Queues) metadata(ctx context.Context, req *kmsg.MetadataRequest) (*kmsg
 // newMetadataRequest returns a request that also asks which topics are queues.
 func newMetadataRequest() *kmsg.MetadataRequest {
 	req := kmsg.NewPtrMetadataRequest()
-	req.UnknownTags.Set(protocol.TagWantIsQueue, nil)
+	req.UnknownTags.Set(tagged.WantIsQueue, nil)
 	req.UnknownTags.Set(tagged.DefaultReplicas, nil)
 	return req
 }
 
 func topicOf(name string, t *kmsg.MetadataResponseTopic) topic {
 	slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
-	isQueue, told := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue)
+	isQueue, told := protocol.CountTag(&t.UnknownTags, tagged.IsQueue)
 	return topic{
 		name: name, id: t.TopicID, partitions: t.Partitions, isQueue: isQueue == 1, toldQueue: told,
 		authorized: t.AuthorizedOperations, defaultReplicas: protocol.HasTag(&t.UnknownTags, tagged.DefaultReplicas),

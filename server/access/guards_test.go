@@ -265,7 +265,7 @@ func TestGuards(t *testing.T) {
 func keyForBob() kmsg.Request {
 	return of(3, func(r *kmsg.CreateDelegationTokenRequest) {
 		r.OwnerPrincipalType, r.OwnerPrincipalName = kmsg.StringPtr("User"), kmsg.StringPtr("bob")
-		r.UnknownTags.Set(protocol.TagAccessKey, nil)
+		r.UnknownTags.Set(tagged.AccessKey, nil)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/acl"
+	"balsa/protocol/tagged"
 	"balsa/server/metadata"
 )
 
@@ -30,7 +31,7 @@ func CreateDelegationToken(r *Rights, request kmsg.Request) Verdict {
 		owner.Type = *req.OwnerPrincipalType
 	}
 	allowed := owner == r.caller.Principal
-	if protocol.HasTag(&req.UnknownTags, protocol.TagAccessKey) {
+	if protocol.HasTag(&req.UnknownTags, tagged.AccessKey) {
 		allowed = MayManageKeys(r, owner)
 	} else if !allowed {
 		allowed = r.Need(kmsg.ACLOperationCreateTokens, kmsg.ACLResourceTypeUser, owner.String())

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/protocol/amqp"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/routing"
@@ -33,7 +34,7 @@ const (
 // expiry has the controller's times. Safe for concurrent use.
 type expiry struct {
 	mu     sync.Mutex           // guards the fields below
-	image  *metadata.Image       // nil: this node is not the controller
+	image  *metadata.Image      // nil: this node is not the controller
 	queues map[string]*expiring // by topic; the image's queues that can expire
 	ran    time.Time            // when a round last ran
 }
@@ -240,8 +241,8 @@ const renewalService peer.Service[renewal, renewed] = peer.Renewal
 // renewal names the topic of a queue.
 type renewal string
 
-// Fields implements peer.Message.
-func (r *renewal) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *renewal) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Str((*string)(r))
 }
@@ -249,8 +250,8 @@ func (r *renewal) Fields(f *peer.Fields) {
 // renewed is a version of the metadata.
 type renewed uint64
 
-// Fields implements peer.Message.
-func (r *renewed) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *renewed) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Uint(f, r)
+	wire.Uint(f, r)
 }

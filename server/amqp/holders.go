@@ -106,14 +106,14 @@ type (
 	held   bool
 )
 
-// Fields implements peer.Message.
-func (h *holder) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (h *holder) Fields(f *wire.Fields) {
 	f.Version(1)
-	(*routing.Holder)(h).Fields((*wire.Fields)(f))
+	(*routing.Holder)(h).Fields(f)
 }
 
-// Fields implements peer.Message.
-func (h *held) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (h *held) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Bool((*bool)(h))
 }

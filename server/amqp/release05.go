@@ -10,7 +10,6 @@ import (
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
 	"balsa/server/metadata"
-	"balsa/server/node/peer"
 	"balsa/server/stats/queuestate"
 )
 
@@ -26,9 +25,9 @@ func (w *sweeper) mayNotRenew(image *metadata.Image, p routing.Process) bool {
 type readings05 map[string]reading
 
 // read05 reads the readings of release 0.5, which have more counts, and name queues and streams alike.
-func (r *readings) read05(f *peer.Fields, version uint8) {
+func (r *readings) read05(f *wire.Fields, version uint8) {
 	if version != 1 {
-		(*wire.Fields)(f).Fail(fmt.Errorf("unknown version %d of readings", version))
+		f.Fail(fmt.Errorf("unknown version %d of readings", version))
 		return
 	}
 	const acknowledged05 = 5
@@ -36,21 +35,21 @@ func (r *readings) read05(f *peer.Fields, version uint8) {
 	var counts [7]routing.Count
 	readCounts := func() {
 		for i := range counts {
-			counts[i].Fields((*wire.Fields)(f))
+			counts[i].Fields(f)
 		}
 	}
 	r.exchanges, r.topics05 = map[routing.Name]reading{}, readings05{}
-	peer.List(f, &rows, 2*uint64(len(counts)), func(*struct{}) {
+	wire.List(f, &rows, 2*uint64(len(counts)), func(*struct{}) {
 		var n routing.Name
 		f.Str(&n.VHost)
 		f.Str(&n.Name)
 		readCounts()
 		r.exchanges[n] = reading(counts[:])
 	})
-	peer.List(f, &rows, 2*uint64(len(counts)), func(*struct{}) {
+	wire.List(f, &rows, 2*uint64(len(counts)), func(*struct{}) {
 		var topic string
 		f.Str(&topic)
-		peer.Uint(f, new(uint32))
+		wire.Uint(f, new(uint32))
 		readCounts()
 		r.topics05[topic] = reading{delivered: counts[delivered], acknowledged: counts[acknowledged05]}
 	})

@@ -176,19 +176,19 @@ const (
 	replied
 )
 
-// Fields implements peer.Message.
-func (r *replies) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *replies) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.List(f, (*[]reply)(r), 4, func(r *reply) {
+	wire.List(f, (*[]reply)(r), 4, func(r *reply) {
 		f.Str(&r.vhost)
 		f.Str(&r.address)
-		wire.Bytes((*wire.Fields)(f), &r.header)
-		wire.Bytes((*wire.Fields)(f), &r.body)
+		wire.Bytes(f, &r.header)
+		wire.Bytes(f, &r.body)
 	})
 }
 
-// Fields implements peer.Message.
-func (o *replyOutcomes) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (o *replyOutcomes) Fields(f *wire.Fields) {
 	f.Version(1)
-	wire.Bytes((*wire.Fields)(f), o)
+	wire.Bytes(f, o)
 }

@@ -153,10 +153,10 @@ type readings struct {
 	topics05  readings05
 }
 
-// Fields implements peer.Message.
-func (r *readings) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *readings) Fields(f *wire.Fields) {
 	version := uint8(2) // release 0.5 must not read it, or it would miss this node's counts of queues
-	if peer.Byte(f, &version); version != 2 {
+	if wire.Byte(f, &version); version != 2 {
 		r.read05(f, version)
 		return
 	}
@@ -164,10 +164,10 @@ func (r *readings) Fields(f *peer.Fields) {
 		f.Str(&n.VHost)
 		f.Str(&n.Name)
 	})
-	readingFields(f, &r.streams, func(id *metadata.TopicID) { peer.ID(f, id) })
+	readingFields(f, &r.streams, func(id *metadata.TopicID) { wire.ID(f, id) })
 }
 
-func readingFields[K comparable](f *peer.Fields, all *map[K]reading, keyFields func(*K)) {
+func readingFields[K comparable](f *wire.Fields, all *map[K]reading, keyFields func(*K)) {
 	type row struct {
 		key K
 		reading
@@ -176,10 +176,10 @@ func readingFields[K comparable](f *peer.Fields, all *map[K]reading, keyFields f
 	for key, r := range *all {
 		rows = append(rows, row{key, r})
 	}
-	peer.List(f, &rows, 2*uint64(len(reading{})), func(r *row) {
+	wire.List(f, &rows, 2*uint64(len(reading{})), func(r *row) {
 		keyFields(&r.key)
 		for i := range r.reading {
-			r.reading[i].Fields((*wire.Fields)(f))
+			r.reading[i].Fields(f)
 		}
 	})
 	if f.Reading() {

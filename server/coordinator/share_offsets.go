@@ -12,6 +12,7 @@ import (
 	"balsa/internal/invariant"
 	"balsa/protocol"
 	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/tagged"
 	"balsa/server/coordinator/group"
 	"balsa/server/metadata"
 )
@@ -53,7 +54,7 @@ func dropDuplicates(groups []kmsg.DescribeShareGroupOffsetsRequestGroup) []kmsg.
 	}
 	seen := distinct.Set[named]{}
 	return slices.DeleteFunc(groups, func(g kmsg.DescribeShareGroupOffsetsRequestGroup) bool {
-		key := named{group: g.GroupID, decided: protocol.HasTag(&g.UnknownTags, protocol.TagWantDecided)}
+		key := named{group: g.GroupID, decided: protocol.HasTag(&g.UnknownTags, tagged.WantDecided)}
 		if g.Topics == nil {
 			return !seen.Add(key)
 		}
@@ -78,10 +79,10 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		if _, filtered := configs[metadata.ShareFilterPrefix+t.Topic]; filtered {
-			t.UnknownTags.Set(protocol.TagFiltered, nil)
+			t.UnknownTags.Set(tagged.Filtered, nil)
 		}
 		if keylimit.Paused(configs, t.Topic) {
-			t.UnknownTags.Set(protocol.TagPaused, nil)
+			t.UnknownTags.Set(tagged.Paused, nil)
 		}
 		if t.TopicID == (metadata.TopicID{}) {
 			continue // a topic that does not exist has no offsets
@@ -110,8 +111,8 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 func (h *Host) shareStates(
 	ctx context.Context, group string, asked *kmsg.Tags, partitions []metadata.TopicPartition,
 ) []ShareState {
-	decided := protocol.HasTag(asked, protocol.TagWantDecided)
-	report := !decided && protocol.HasTag(asked, protocol.TagWantReport)
+	decided := protocol.HasTag(asked, tagged.WantDecided)
+	report := !decided && protocol.HasTag(asked, tagged.WantReport)
 	if report && h.config.Image().Feature(metadata.FeatureQueue) >= metadata.JobsLevel {
 		return h.reporter.Report(ctx, group, partitions)
 	}
@@ -133,17 +134,17 @@ func describeSharePartition(p *kmsg.DescribeShareGroupOffsetsResponseGroupTopicP
 		return
 	}
 	p.StartOffset, p.LeaderEpoch, p.Lag = s.Start, s.LeaderEpoch, s.Lag
-	protocol.SetCountTag(&p.UnknownTags, protocol.TagInFlight, s.InFlight)
-	protocol.SetCountTag(&p.UnknownTags, protocol.TagDelayed, s.Delayed)
-	protocol.SetCountTag(&p.UnknownTags, protocol.TagDeadLettering, s.DeadLettering)
+	protocol.SetCountTag(&p.UnknownTags, tagged.InFlight, s.InFlight)
+	protocol.SetCountTag(&p.UnknownTags, tagged.Delayed, s.Delayed)
+	protocol.SetCountTag(&p.UnknownTags, tagged.DeadLettering, s.DeadLettering)
 	if s.Report != "" {
-		p.UnknownTags.Set(protocol.TagReport, []byte(s.Report))
+		p.UnknownTags.Set(tagged.Report, []byte(s.Report))
 	}
 	if len(s.Decided) > 0 {
 		ranges := make([]protocol.OffsetRange, len(s.Decided))
 		for i, r := range s.Decided {
 			ranges[i] = protocol.OffsetRange{First: int64(r.First), Last: int64(r.Last)}
 		}
-		protocol.SetRangesTag(&p.UnknownTags, protocol.TagDecided, ranges)
+		protocol.SetRangesTag(&p.UnknownTags, tagged.Decided, ranges)
 	}
 }

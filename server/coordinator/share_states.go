@@ -74,7 +74,7 @@ type ShareState struct {
 	// Decided are the records after Start that will not be delivered again, in at most
 	// MaxDecidedRanges ranges.
 	Decided []share.Range
-	// Report says why records wait: the value of protocol.TagReport. It is empty unless it was asked for.
+	// Report says why records wait: the value of tagged.Report. It is empty unless it was asked for.
 	Report string
 	Err    error
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/raft"
 	"balsa/server/coordinator/group"
 	"balsa/server/metadata"
@@ -279,7 +280,7 @@ func TestShareOffsets(t *testing.T) {
 		all := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
 		all.GroupID = "g"
 		some := all
-		all.UnknownTags.Set(protocol.TagWantDecided, nil)
+		all.UnknownTags.Set(tagged.WantDecided, nil)
 		some.Topics = []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "t", Partitions: []int32{0, 1, 9}}, {Topic: "x", Partitions: []int32{0}}}
 		none := all
 		none.GroupID = "none"
@@ -291,12 +292,12 @@ func TestShareOffsets(t *testing.T) {
 					s += fmt.Sprint(" ", t.Topic)
 					for _, p := range t.Partitions {
 						s += fmt.Sprint(" ", p.Partition, ":", p.StartOffset, "/", p.LeaderEpoch, "/", p.Lag)
-						for _, tag := range []uint32{protocol.TagInFlight, protocol.TagDelayed, protocol.TagDeadLettering} {
+						for _, tag := range []uint32{tagged.InFlight, tagged.Delayed, tagged.DeadLettering} {
 							if n, ok := protocol.CountTag(&p.UnknownTags, tag); ok {
 								s += fmt.Sprint("/", n)
 							}
 						}
-						if ranges := protocol.RangesTag(&p.UnknownTags, protocol.TagDecided); ranges != nil {
+						if ranges := protocol.RangesTag(&p.UnknownTags, tagged.Decided); ranges != nil {
 							s += fmt.Sprint("/", ranges)
 						}
 						if p.ErrorCode != 0 {

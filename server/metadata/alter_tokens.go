@@ -13,6 +13,7 @@ import (
 	"balsa/protocol"
 	"balsa/protocol/acl"
 	"balsa/protocol/rules/bounds"
+	"balsa/protocol/tagged"
 )
 
 const (
@@ -36,7 +37,7 @@ const (
 // createToken answers CreateDelegationToken for a principal. The token belongs to it, unless the
 // request names another owner.
 func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest, by acl.Principal, old *OldBroker) Decision {
-	now, accessKey := d.Now().UnixMilli(), protocol.HasTag(&req.UnknownTags, protocol.TagAccessKey)
+	now, accessKey := d.Now().UnixMilli(), protocol.HasTag(&req.UnknownTags, tagged.AccessKey)
 	t := DelegationToken{ID: TopicID(d.uuid()).String(), Owner: TokenOwner(req, by), Requester: by, IssueTime: now}
 	resp := req.ResponseKind().(*kmsg.CreateDelegationTokenResponse)
 	resp.PrincipalType, resp.PrincipalName = t.Owner.Type, t.Owner.Name
@@ -72,7 +73,7 @@ func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest
 	}
 	if f := d.budget.take(charge{d.budget.ledger(bounds.Tokens), t.user(), t.count()}); f != nil {
 		resp.ErrorCode = f.code()
-		resp.UnknownTags.Set(protocol.TagReason, []byte(f.message))
+		resp.UnknownTags.Set(tagged.Reason, []byte(f.message))
 		return Decision{Response: resp}
 	}
 	resp.TokenID, resp.HMAC = t.ID, t.HMAC

@@ -208,7 +208,7 @@ func (img *Image) Feature(name string) int16 {
 	return unrecordedFeature(name)
 }
 
-// ChecksDeliveries reports whether all brokers check protocol.TagDelivery.
+// ChecksDeliveries reports whether all brokers check tagged.Delivery.
 //
 // Deprecated: they do at every level.
 func (img *Image) ChecksDeliveries() bool { return img.Feature(FeatureQueue) >= 2 }

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/protocol"
 	"balsa/protocol/acl"
 	"balsa/protocol/rules/bounds"
+	"balsa/protocol/tagged"
 )
 
 var (
@@ -105,7 +105,7 @@ func TestExpiredAccessKeysDoNotCount(t *testing.T) {
 	w := newTokens(t)
 	create := kmsg.NewPtrCreateDelegationTokenRequest()
 	create.Version, create.MaxLifetimeMillis = 3, 1000
-	create.UnknownTags.Set(protocol.TagAccessKey, nil)
+	create.UnknownTags.Set(tagged.AccessKey, nil)
 	for i := range MaxAccessKeys + 1 {
 		if r := w.ask(ada, create).(*kmsg.CreateDelegationTokenResponse); r.ErrorCode != 0 {
 			t.Fatalf("key %d: error %d", i, r.ErrorCode)
@@ -118,7 +118,7 @@ func TestAccessKeys(t *testing.T) {
 	w := newTokens(t)
 	create := kmsg.NewPtrCreateDelegationTokenRequest()
 	create.Version, create.MaxLifetimeMillis = 3, -1
-	create.UnknownTags.Set(protocol.TagAccessKey, nil)
+	create.UnknownTags.Set(tagged.AccessKey, nil)
 	key := w.ask(ada, create).(*kmsg.CreateDelegationTokenResponse)
 	secret := base64.StdEncoding.EncodeToString(key.HMAC)
 	if key.ErrorCode != 0 || key.ExpiryTimestamp != Never || key.MaxTimestamp != Never || len(key.TokenID) != 20 || len(secret) != 40 {

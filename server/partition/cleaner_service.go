@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/node/peer"
@@ -18,8 +19,8 @@ const cleanedService peer.Service[cleanedRequest, cleanedResponse] = peer.Compac
 
 type cleanedRequest struct{ group raft.GroupID }
 
-// Fields implements peer.Message.
-func (r *cleanedRequest) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *cleanedRequest) Fields(f *wire.Fields) {
 	f.Version(1)
 	name := []byte(r.group.String())
 	f.Rest(&name)
@@ -33,10 +34,10 @@ func (r *cleanedRequest) Fields(f *peer.Fields) {
 
 type cleanedResponse struct{ to log.Offset }
 
-// Fields implements peer.Message.
-func (r *cleanedResponse) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *cleanedResponse) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Fixed64(f, &r.to)
+	wire.Fixed64(f, &r.to)
 }
 
 // cleanedBy asks a node up to which offset its replica is compacted.

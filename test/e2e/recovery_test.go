@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/test/harness"
 )
 
@@ -147,7 +148,7 @@ func awaitTimeline(t *testing.T, c *harness.Cluster, timeline int) {
 	began, broker := time.Now(), client(t, c).SeedBrokers()[0]
 	eventually(t, fmt.Sprint("the backup is confirmed in timeline ", timeline), func() bool {
 		req := kmsg.NewPtrDescribeLogDirsRequest()
-		req.UnknownTags.Set(protocol.TagWantHealth, nil)
+		req.UnknownTags.Set(tagged.WantHealth, nil)
 		a := protocol.HealthTag(&request[*kmsg.DescribeLogDirsResponse](t, broker, req).UnknownTags).Archive
 		return a.Timeline == timeline && a.BackupPoint.After(began)
 	})

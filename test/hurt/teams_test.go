@@ -21,6 +21,7 @@ import (
 	"balsa/protocol"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
+	"balsa/protocol/tagged"
 	"balsa/server/metadata"
 	"balsa/test/fixture"
 	"balsa/test/harness"
@@ -192,7 +193,7 @@ func numbered(n int, format string) []string {
 // reached says whether the node tells `balsa doctor` that a limit is reached.
 func (u *user) reached(limit string) bool {
 	req := &kmsg.DescribeLogDirsRequest{Version: 4, Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(protocol.TagWantHealth, nil)
+	req.UnknownTags.Set(tagged.WantHealth, nil)
 	h := protocol.HealthTag(&u.login(u.t, "").ask(req).(*kmsg.DescribeLogDirsResponse).UnknownTags)
 	return h.Limits != nil && strings.Contains(fmt.Sprint(h.Limits.Reached), "{"+limit)
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/test/harness/sqsclient"
 )
 
@@ -21,7 +21,7 @@ import (
 // may have, and leaves those waiting that are accepted.
 func addWaitingCalls(u *user) adder {
 	req := &kmsg.CreateDelegationTokenRequest{Version: 3, MaxLifetimeMillis: -1}
-	req.UnknownTags.Set(protocol.TagAccessKey, nil)
+	req.UnknownTags.Set(tagged.AccessKey, nil)
 	key := u.ask(req).(*kmsg.CreateDelegationTokenResponse)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	call := func(action, body string) error {

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/test/harness"
 )
 
@@ -244,7 +244,7 @@ func (s *suite) acquired() int64 {
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
 				p.UnknownTags.Each(func(tag uint32, value []byte) {
-					if tag == protocol.TagInFlight {
+					if tag == tagged.InFlight {
 						n += int64(binary.BigEndian.Uint64(value))
 					}
 				})

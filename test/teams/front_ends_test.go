@@ -23,8 +23,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"balsa/protocol"
 	"balsa/protocol/queue"
+	"balsa/protocol/tagged"
 	"balsa/test/harness/sqsclient"
 )
 
@@ -90,7 +90,7 @@ func newFrontEnds(p *pair) *frontEnds {
 	d.queues.Patience = 10 * time.Second
 
 	req := kmsg.NewPtrCreateDelegationTokenRequest()
-	req.UnknownTags.Set(protocol.TagAccessKey, nil)
+	req.UnknownTags.Set(tagged.AccessKey, nil)
 	token, err := req.RequestWith(p.ctx, d.kafka)
 	must(p.t, err)
 	must(p.t, kerr.ErrorForCode(token.ErrorCode))

@@ -10,6 +10,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/queue"
+	"balsa/protocol/tagged"
 )
 
 // schedule gives a queue of team B a schedule, and redefines and runs all that the queue has. No
@@ -49,7 +50,7 @@ func (p *pair) checkSchedules() {
 		must(p.t, p.queues.PauseSchedule(p.ctx, s.Queue, s.Name))
 		must(p.t, p.queues.ResumeSchedule(p.ctx, s.Queue, s.Name))
 		req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-		req.UnknownTags.Set(protocol.TagWantOwnerProblems, nil)
+		req.UnknownTags.Set(tagged.WantOwnerProblems, nil)
 		resp, err := req.RequestWith(p.ctx, p.client.SeedBrokers()[0])
 		must(p.t, err)
 		blocked := slices.ContainsFunc(protocol.ScheduleProblemsTag(&resp.UnknownTags), func(problem protocol.ScheduleProblem) bool {

@@ -114,7 +114,7 @@ func (c *Cluster) flowKinds(ctx context.Context, topics []Topic) (flowKinds, boo
 	kinds := flowKinds{map[string]bool{}, map[string]DeadLetters{}}
 	described := c.taggedTopics(ctx, names)
 	for _, t := range described {
-		if isQueue, _ := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue); isQueue == 1 {
+		if isQueue, _ := protocol.CountTag(&t.UnknownTags, tagged.IsQueue); isQueue == 1 {
 			kinds.queues[text(t.Topic)] = true
 		}
 		var sources queueing.Sources

@@ -12,6 +12,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 )
 
 // Progress is how far a group is in a partition.
@@ -215,8 +216,8 @@ func (c *Cluster) fetchShareStarts(ctx context.Context, groups []*Group) map[str
 		found[g.GroupID], codes[g.GroupID] = commits{}, g.ErrorCode
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
-				delayed, _ := protocol.CountTag(&p.UnknownTags, protocol.TagDelayed)
-				inFlight, _ := protocol.CountTag(&p.UnknownTags, protocol.TagInFlight)
+				delayed, _ := protocol.CountTag(&p.UnknownTags, tagged.Delayed)
+				inFlight, _ := protocol.CountTag(&p.UnknownTags, tagged.InFlight)
 				at := commit{p.StartOffset, p.Lag, p.ErrorCode != 0, max(0, delayed), inFlight}
 				found[g.GroupID][Partition{t.Topic, p.Partition}] = at
 			}

@@ -96,7 +96,7 @@ func (c *Cluster) Marks(ctx context.Context, topics ...Topic) map[string]Marks {
 	own := c.QueueNames(ctx, names...)
 	for _, t := range c.taggedTopics(ctx, names) {
 		name := text(t.Topic)
-		isQueue, ofBalsa := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue)
+		isQueue, ofBalsa := protocol.CountTag(&t.UnknownTags, tagged.IsQueue)
 		m := Marks{Queue: isQueue == 1, AMQPQueue: own.Other(name), Mirror: MirrorOf(&t)}
 		var sources queueing.Sources
 		if json.Unmarshal(protocol.BytesTag(&t.UnknownTags, tagged.Sources), &sources) == nil {
@@ -125,7 +125,7 @@ func (c *Cluster) taggedTopics(ctx context.Context, names []string) []kmsg.Metad
 	}
 	req := kmsg.NewPtrMetadataRequest()
 	req.IncludeTopicAuthorizedOperations = true
-	req.UnknownTags.Set(protocol.TagWantIsQueue, nil)
+	req.UnknownTags.Set(tagged.WantIsQueue, nil)
 	req.UnknownTags.Set(tagged.Sources, nil)
 	req.UnknownTags.Set(tagged.Mirror, nil)
 	for _, name := range names {
@@ -198,7 +198,7 @@ func (c *Cluster) queuesOf(ctx context.Context, groups []string) (queues map[str
 		}
 	}
 	for _, t := range c.taggedTopics(ctx, slices.Sorted(maps.Keys(readers))) {
-		if isQueue, _ := protocol.CountTag(&t.UnknownTags, protocol.TagIsQueue); isQueue == 1 {
+		if isQueue, _ := protocol.CountTag(&t.UnknownTags, tagged.IsQueue); isQueue == 1 {
 			for _, group := range readers[text(t.Topic)] {
 				queues[group] = append(queues[group], text(t.Topic))
 			}

@@ -12,6 +12,7 @@ import (
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/nodestate"
 	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 )
 
 // Disk is a log directory of a node.
@@ -146,7 +147,7 @@ func (c *Cluster) probeFailure(err error) string {
 // returns the node's report about itself, which comes in the same answer, or nil.
 func (c *Cluster) probeDisk(ctx context.Context, n *Node) *protocol.Health {
 	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(protocol.TagWantHealth, nil)
+	req.UnknownTags.Set(tagged.WantHealth, nil)
 	resp, _ := req.RequestWith(ctx, c.Broker(n.ID)) // a node that does not answer tells nothing
 	dirs := orEmpty(resp).Dirs
 	for i := range dirs {

@@ -9,6 +9,7 @@ import (
 	"balsa/internal/human"
 	"balsa/protocol"
 	"balsa/protocol/rules/queueing"
+	"balsa/protocol/tagged"
 )
 
 // Summary says which kind of topic this is, and how much it holds.
@@ -90,7 +91,7 @@ func (c *Cluster) leaderSizes(ctx context.Context, topics []Topic) map[Partition
 	for leader, led := range byLeader(topics) {
 		wait.Go(func() {
 			req := &kmsg.DescribeLogDirsRequest{Topics: led}
-			req.UnknownTags.Set(protocol.TagTotalSize, nil)
+			req.UnknownTags.Set(tagged.TotalSize, nil)
 			resp, _ := req.RequestWith(ctx, c.Broker(leader))
 			mu.Lock()
 			defer mu.Unlock()
@@ -106,7 +107,7 @@ func (c *Cluster) leaderSizes(ctx context.Context, topics []Topic) map[Partition
 func addSizes(sizes map[Partition]replicaSize, topics []kmsg.DescribeLogDirsResponseDirTopic) {
 	for _, t := range topics {
 		for _, p := range t.Partitions {
-			total, told := protocol.CountTag(&p.UnknownTags, protocol.TagTotalSize)
+			total, told := protocol.CountTag(&p.UnknownTags, tagged.TotalSize)
 			if !told {
 				total = queueing.UnknownLag
 			}

@@ -11,7 +11,7 @@ const (
 	UnknownState State = "unknown" // the message may also be done
 )
 
-// StateQuery asks the leader of a partition for the states of messages. See protocol.TagWantStates.
+// StateQuery asks the leader of a partition for the states of messages. See tagged.WantStates.
 type StateQuery struct {
 	Group string `json:"group"`
 	From  int64  `json:"from"`           // the first offset

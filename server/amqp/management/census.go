@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/amqp"
 	"balsa/server/node/peer"
@@ -101,31 +102,31 @@ func (a *API) serveCensus(_ context.Context, from raft.NodeID, q question) (repo
 
 const censusService peer.Service[question, report] = peer.Census
 
-// Fields implements peer.Message.
-func (q *question) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (q *question) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.List(f, &q.topics, 1, f.Str)
+	wire.List(f, &q.topics, 1, f.Str)
 	f.Bool(&q.connections)
 }
 
-// Fields implements peer.Message.
-func (r *report) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *report) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Str(&r.Fault)
 	f.Str(&r.Alarm)
-	peer.Int(f, &r.DiskFree)
-	peer.Int(f, &r.UptimeMillis)
-	peer.Int(f, &r.AMQPPort)
+	wire.Int(f, &r.DiskFree)
+	wire.Int(f, &r.UptimeMillis)
+	wire.Int(f, &r.AMQPPort)
 	depthFields(f, &r.depths)
 	f.Bool(&r.trusts)
-	peer.List(f, &r.connections, 8, func(c *connection) {
+	wire.List(f, &r.connections, 8, func(c *connection) {
 		for _, text := range []*string{&c.user, &c.address, &c.vhost, &c.name, &c.product} {
 			f.Str(text)
 		}
-		peer.Int(f, &c.sinceMillis)
-		peer.Int(f, &c.channels)
+		wire.Int(f, &c.sinceMillis)
+		wire.Int(f, &c.channels)
 		f.Bool(&c.blocked)
-		peer.List(f, &c.consumers, 2, func(c *amqp.Consumer) {
+		wire.List(f, &c.consumers, 2, func(c *amqp.Consumer) {
 			f.Str(&c.Tag)
 			f.Str(&c.Topic)
 		})
@@ -133,10 +134,10 @@ func (r *report) Fields(f *peer.Fields) {
 	if f.Nothing(!r.extended) {
 		return
 	}
-	peer.Int(f, &r.Memory)
+	wire.Int(f, &r.Memory)
 	for _, c := range r.connections {
 		for i := range c.consumers {
-			peer.Uint(f, &c.consumers[i].Number)
+			wire.Uint(f, &c.consumers[i].Number)
 		}
 	}
 }

@@ -3,8 +3,8 @@ package management
 import (
 	"slices"
 
+	"balsa/internal/wire"
 	"balsa/server/amqp"
-	"balsa/server/node/peer"
 	"balsa/server/stats/queuestate"
 )
 
@@ -31,17 +31,17 @@ func (a *API) answer05(q question) report05 {
 // isOf05 says whether release 0.5 has reported a consumer. It tells no numbers.
 func isOf05(c amqp.Consumer) bool { return c.Number == 0 }
 
-func depthFields(f *peer.Fields, all *[]queuestate.OldDepth) {
-	peer.List(f, all, 21, func(d *queuestate.OldDepth) {
-		peer.ID(f, &d.Topic)
-		peer.Int(f, &d.Partition)
-		peer.Int(f, &d.Epoch)
-		peer.Int(f, &d.Start)
-		peer.Int(f, &d.End)
-		peer.List(f, &d.Groups, 3, func(g *queuestate.OldGroup) {
+func depthFields(f *wire.Fields, all *[]queuestate.OldDepth) {
+	wire.List(f, all, 21, func(d *queuestate.OldDepth) {
+		wire.ID(f, &d.Topic)
+		wire.Int(f, &d.Partition)
+		wire.Int(f, &d.Epoch)
+		wire.Int(f, &d.Start)
+		wire.Int(f, &d.End)
+		wire.List(f, &d.Groups, 3, func(g *queuestate.OldGroup) {
 			f.Str(&g.Name)
-			peer.Int(f, &g.Ready)
-			peer.Int(f, &g.InFlight)
+			wire.Int(f, &g.Ready)
+			wire.Int(f, &g.InFlight)
 		})
 	})
 }

@@ -18,10 +18,10 @@ type nodeState struct {
 	lease  lease.State
 }
 
-// Fields implements peer.Message.
-func (s *nodeState) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (s *nodeState) Fields(f *wire.Fields) {
 	f.Version(1)
-	s.backup.Fields((*wire.Fields)(f))
+	s.backup.Fields(f)
 	f.JSON(&s.lease)
 }
 
@@ -44,18 +44,18 @@ const newsService peer.Service[knownLists, nodeNews] = peer.ArchiveNews
 // knownLists has values of backup.Report.Lists.
 type knownLists struct{ lists []uint64 }
 
-// Fields implements peer.Message.
-func (k *knownLists) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (k *knownLists) Fields(f *wire.Fields) {
 	f.Version(1)
-	wire.ListOrNil((*wire.Fields)(f), &k.lists, 1, func(id *uint64) { peer.Uint(f, id) })
+	wire.ListOrNil(f, &k.lists, 1, func(id *uint64) { wire.Uint(f, id) })
 }
 
 type nodeNews struct{ nodeState }
 
-// Fields implements peer.Message.
-func (n *nodeNews) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (n *nodeNews) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Uint(f, &n.backup.Lists)
+	wire.Uint(f, &n.backup.Lists)
 	n.nodeState.Fields(f)
 }
 

@@ -3,6 +3,7 @@ package sessions
 import (
 	"context"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/node/nodes"
 	"balsa/server/node/peer"
@@ -30,17 +31,17 @@ const logoutsService peer.Service[LogoutRequest, loggedOut] = peer.Logouts
 
 type loggedOut bool
 
-// Fields implements peer.Message.
-func (q *LogoutRequest) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (q *LogoutRequest) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Str(&q.User)
 	f.Str(&q.ID)
-	peer.Int(f, &q.Begun)
+	wire.Int(f, &q.Begun)
 	f.Bool(&q.End)
 }
 
-// Fields implements peer.Message.
-func (l *loggedOut) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (l *loggedOut) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Bool((*bool)(l))
 }

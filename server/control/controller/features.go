@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/metadata"
@@ -113,11 +114,11 @@ const featuresService peer.Service[peer.Empty, featureList] = peer.Features
 
 type featureList []metadata.Feature
 
-// Fields implements peer.Message.
-func (l *featureList) Fields(f *peer.Fields) {
-	peer.List(f, (*[]metadata.Feature)(l), 3, func(feature *metadata.Feature) {
+// Fields implements wire.Message.
+func (l *featureList) Fields(f *wire.Fields) {
+	wire.List(f, (*[]metadata.Feature)(l), 3, func(feature *metadata.Feature) {
 		f.Str(&feature.Name)
-		peer.Int(f, &feature.Min)
-		peer.Int(f, &feature.Max)
+		wire.Int(f, &feature.Min)
+		wire.Int(f, &feature.Max)
 	})
 }

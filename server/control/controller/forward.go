@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/wire"
 	"balsa/protocol"
 	"balsa/protocol/acl"
 	"balsa/protocol/response"
@@ -35,8 +36,8 @@ const (
 	identityVersion  = 3 // of requests with a principal and an identity
 )
 
-// Fields implements peer.Message.
-func (r *forwarded) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *forwarded) Fields(f *wire.Fields) {
 	var header protocol.RequestHeader
 	var body []byte
 	version := uint8(forwardVersion)
@@ -49,10 +50,10 @@ func (r *forwarded) Fields(f *peer.Fields) {
 			version = identityVersion
 		}
 	}
-	peer.Byte(f, &version)
-	peer.Fixed16(f, &header.Key)
-	peer.Fixed16(f, &header.Version)
-	peer.Fixed32(f, &r.left)
+	wire.Byte(f, &version)
+	wire.Fixed16(f, &header.Key)
+	wire.Fixed16(f, &header.Version)
+	wire.Fixed32(f, &r.left)
 	if version == principalVersion || version == identityVersion {
 		f.Str(&r.by.Type)
 		f.Str(&r.by.Name)
@@ -60,8 +61,8 @@ func (r *forwarded) Fields(f *peer.Fields) {
 		r.by = acl.Anonymous
 	}
 	if version == identityVersion {
-		peer.Fixed64(f, &r.id)
-		peer.Fixed64(f, &r.after)
+		wire.Fixed64(f, &r.id)
+		wire.Fixed64(f, &r.after)
 		f.Bool(&r.repeat)
 	}
 	f.Rest(&body)
@@ -90,11 +91,11 @@ type forwardedAnswer struct {
 	body    []byte // the response, or an error code
 }
 
-// Fields implements peer.Message.
-func (a *forwardedAnswer) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (a *forwardedAnswer) Fields(f *wire.Fields) {
 	f.Version(forwardVersion)
-	peer.Byte(f, &a.status)
-	peer.Fixed64(f, &a.version)
+	wire.Byte(f, &a.status)
+	wire.Fixed64(f, &a.version)
 	f.Rest(&a.body)
 }
 

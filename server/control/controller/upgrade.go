@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/wire"
 	"balsa/protocol/kafkaerr"
 	"balsa/raft"
 	"balsa/server/metadata"
@@ -129,11 +130,11 @@ func (c *Controller) ServeProcess(context.Context, raft.NodeID, peer.Empty) (Pro
 // Process is a metadata.Process as a message.
 type Process metadata.Process
 
-// Fields implements peer.Message.
-func (p *Process) Fields(f *peer.Fields) {
-	peer.ID(f, &p.Incarnation)
+// Fields implements wire.Message.
+func (p *Process) Fields(f *wire.Fields) {
+	wire.ID(f, &p.Incarnation)
 	f.Bool(&p.HoldsUpgrade)
-	peer.Entries(f, (*map[string]string)(&p.Declared), func(key, value *string) {
+	wire.Entries(f, (*map[string]string)(&p.Declared), func(key, value *string) {
 		f.Str(key)
 		f.Str(value)
 	})

@@ -9,6 +9,7 @@ import (
 
 	"balsa/internal/extension"
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/protocol/acl"
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
@@ -112,8 +113,8 @@ const metadataService peer.Service[metadataVersion, peer.Empty] = peer.Metadata
 // metadataVersion asks a broker to answer when it has this version of the metadata.
 type metadataVersion uint64
 
-// Fields implements peer.Message.
-func (v *metadataVersion) Fields(f *peer.Fields) { peer.Fixed64(f, v) }
+// Fields implements wire.Message.
+func (v *metadataVersion) Fields(f *wire.Fields) { wire.Fixed64(f, v) }
 
 var _ extension.Versioned = (*metadataVersion)(nil)
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/node/peer"
@@ -23,13 +24,13 @@ type isrQuery struct {
 	partitionEpoch int32
 }
 
-// Fields implements peer.Message.
-func (d *isrRequest) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (d *isrRequest) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Entries(f, (*map[replica]isrQuery)(d), func(r *replica, one *isrQuery) {
+	wire.Entries(f, (*map[replica]isrQuery)(d), func(r *replica, one *isrQuery) {
 		r.fields(f)
-		peer.Fixed64(f, &one.incarnation)
-		peer.Int(f, &one.partitionEpoch)
+		wire.Fixed64(f, &one.incarnation)
+		wire.Int(f, &one.partitionEpoch)
 	})
 }
 
@@ -43,13 +44,13 @@ type isrReport struct {
 	confirmed confirmations
 }
 
-// Fields implements peer.Message.
-func (v *isrReport) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (v *isrReport) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.List(f, &v.behind, 18, func(r *replica) { r.fields(f) })
-	peer.Entries(f, (*map[replica]log.Epoch)(&v.confirmed), func(r *replica, epoch *log.Epoch) {
+	wire.List(f, &v.behind, 18, func(r *replica) { r.fields(f) })
+	wire.Entries(f, (*map[replica]log.Epoch)(&v.confirmed), func(r *replica, epoch *log.Epoch) {
 		r.fields(f)
-		peer.Int(f, epoch)
+		wire.Int(f, epoch)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/protocol/kafkaerr"
 	"balsa/raft"
@@ -139,10 +140,10 @@ const (
 // followedEpoch is the caller's raft.Group.FollowedEpoch in the metadata group.
 type followedEpoch log.Epoch
 
-// Fields implements peer.Message.
-func (e *followedEpoch) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (e *followedEpoch) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Int(f, e)
+	wire.Int(f, e)
 }
 
 // serveFollower is serve for a caller that counts for the majority, if it follows this node's epoch.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/metadata"
@@ -113,9 +114,9 @@ type election struct {
 	groups map[raft.GroupID]log.Epoch
 }
 
-// Fields implements peer.Message.
-func (e *election) Fields(f *peer.Fields) {
-	peer.Fixed32(f, &e.left)
+// Fields implements wire.Message.
+func (e *election) Fields(f *wire.Fields) {
+	wire.Fixed32(f, &e.left)
 	groupFields(f, &e.groups)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/metadata"
 	"balsa/server/node/peer"
@@ -36,7 +37,7 @@ type laggards struct {
 
 	mu        sync.RWMutex            // guards the fields below
 	seen      map[raft.NodeID]process // the process of each node for which behind holds
-	seenImage *metadata.Image          // the assignments for which behind holds
+	seenImage *metadata.Image         // the assignments for which behind holds
 	behind    replicas
 }
 
@@ -199,10 +200,10 @@ func (l *laggards) learn(q round, from raft.NodeID, v isrReport) {
 	}
 }
 
-func (r *replica) fields(f *peer.Fields) {
-	peer.ID(f, &r.group.Topic)
-	peer.Int(f, &r.group.Partition)
-	peer.Int(f, &r.node)
+func (r *replica) fields(f *wire.Fields) {
+	wire.ID(f, &r.group.Topic)
+	wire.Int(f, &r.group.Partition)
+	wire.Int(f, &r.node)
 }
 
 // ownLaggards returns the followers that are behind in the groups that this node leads.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/metadata"
@@ -224,20 +225,20 @@ const leadersService peer.Service[leaderships, leaderships] = peer.Leaders
 // is nil and has no bytes.
 type leaderships map[raft.GroupID]log.Epoch
 
-// Fields implements peer.Message.
-func (l *leaderships) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (l *leaderships) Fields(f *wire.Fields) {
 	if !f.Nothing(*l == nil) {
 		groupFields(f, (*map[raft.GroupID]log.Epoch)(l))
 	}
 }
 
 // groupFields describes a message that ends with groups and an epoch for each.
-func groupFields(f *peer.Fields, groups *map[raft.GroupID]log.Epoch) {
+func groupFields(f *wire.Fields, groups *map[raft.GroupID]log.Epoch) {
 	f.Version(1)
-	peer.Entries(f, groups, func(id *raft.GroupID, epoch *log.Epoch) {
-		peer.ID(f, &id.Topic)
-		peer.Fixed32(f, &id.Partition)
-		peer.Fixed32(f, epoch)
+	wire.Entries(f, groups, func(id *raft.GroupID, epoch *log.Epoch) {
+		wire.ID(f, &id.Topic)
+		wire.Fixed32(f, &id.Partition)
+		wire.Fixed32(f, epoch)
 	})
 }
 

@@ -3,11 +3,11 @@ package leadership
 import (
 	"testing"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/kafka/handler"
 	"balsa/server/metadata"
-	"balsa/server/node/peer"
 	"balsa/server/node/peer/messagetest"
 )
 
@@ -45,7 +45,7 @@ func messages() []messagetest.Example {
 func TestMessagesAreThoseOfEarlierReleases(t *testing.T) { messagetest.Golden(t, messages()) }
 
 func TestMessagesRefuseGarbage(t *testing.T) {
-	messagetest.Garbage(t, map[peer.Message][]string{
+	messagetest.Garbage(t, map[wire.Message][]string{
 		new(followedEpoch):   {"", "01", "0212"},
 		new(election):        {"", "000000", "00000001", "0000000109", "000000010107"},
 		new(isrRequest):      {"", "0101", "02"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/kafka/handler"
@@ -94,17 +95,17 @@ const quorumService peer.Service[peer.Empty, quorumState] = peer.Quorum
 
 type quorumState handler.QuorumState
 
-// Fields implements peer.Message.
-func (s *quorumState) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (s *quorumState) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Int(f, &s.Leader)
-	peer.Int(f, &s.Epoch)
-	peer.Int(f, &s.HighWatermark)
-	peer.List(f, &s.Members, 5, func(m *handler.QuorumMember) {
-		peer.Int(f, &m.Node)
+	wire.Int(f, &s.Leader)
+	wire.Int(f, &s.Epoch)
+	wire.Int(f, &s.HighWatermark)
+	wire.List(f, &s.Members, 5, func(m *handler.QuorumMember) {
+		wire.Int(f, &m.Node)
 		f.Bool(&m.Voter)
-		peer.Int(f, &m.LogEnd)
-		peer.Int(f, &m.LastFetch)
-		peer.Int(f, &m.LastCaughtUp)
+		wire.Int(f, &m.LogEnd)
+		wire.Int(f, &m.LastFetch)
+		wire.Int(f, &m.LastCaughtUp)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/node/peer"
 )
@@ -44,10 +45,10 @@ const hearsayService peer.Service[nodeList, sightings] = peer.Hearsay
 
 type nodeList []raft.NodeID
 
-// Fields implements peer.Message.
-func (l *nodeList) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (l *nodeList) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.List(f, (*[]raft.NodeID)(l), 1, func(node *raft.NodeID) { peer.Int(f, node) })
+	wire.List(f, (*[]raft.NodeID)(l), 1, func(node *raft.NodeID) { wire.Int(f, node) })
 }
 
 // sighting is a broker that another one hears.
@@ -58,12 +59,12 @@ type sighting struct {
 
 type sightings []sighting
 
-// Fields implements peer.Message.
-func (s *sightings) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (s *sightings) Fields(f *wire.Fields) {
 	const leastBytes = 2 // of a sighting: one for each field
 	f.Version(1)
-	peer.List(f, (*[]sighting)(s), leastBytes, func(one *sighting) {
-		peer.Int(f, &one.node)
+	wire.List(f, (*[]sighting)(s), leastBytes, func(one *sighting) {
+		wire.Int(f, &one.node)
 		leads := string(peer.Encode(&one.leads)) // it has no length of its own
 		if f.Str(&leads); f.Reading() {
 			if err := peer.Decode([]byte(leads), &one.leads); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/metadata"
 	"balsa/server/node/peer"
@@ -75,16 +76,16 @@ type joinAnswer struct {
 
 const joinVersion = 1
 
-// Fields implements peer.Message.
-func (r *joinRequest) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *joinRequest) Fields(f *wire.Fields) {
 	f.JSON(r)
 	if r.Version != joinVersion {
 		f.Fail(fmt.Errorf("request to join of version %d", r.Version))
 	}
 }
 
-// Fields implements peer.Message.
-func (a *joinAnswer) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (a *joinAnswer) Fields(f *wire.Fields) {
 	f.JSON(a)
 	if a.Version != joinVersion {
 		f.Fail(fmt.Errorf("answer of version %d to a request to join", a.Version))

@@ -4,8 +4,8 @@ import (
 	"encoding/hex"
 	"testing"
 
+	"balsa/internal/wire"
 	"balsa/raft"
-	"balsa/server/node/peer"
 	"balsa/server/node/peer/messagetest"
 )
 
@@ -28,7 +28,7 @@ func messages() []messagetest.Example {
 func TestMessagesAreThoseOfEarlierReleases(t *testing.T) { messagetest.Golden(t, messages()) }
 
 func TestMessagesRefuseGarbage(t *testing.T) {
-	messagetest.Garbage(t, map[peer.Message][]string{
+	messagetest.Garbage(t, map[wire.Message][]string{
 		new(joinRequest): {"", "7b", "5b5d"},
 	})
 }

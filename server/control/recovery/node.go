@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"balsa/internal/wire"
 	"balsa/protocol/rules/nodestate"
 	"balsa/protocol/rules/recoveryplan"
 	"balsa/raft"
@@ -56,8 +57,8 @@ type node struct {
 // message is a value as JSON. Recoveries are rare, and people read them when they look into a problem.
 type message[T any] struct{ value T }
 
-// Fields implements peer.Message.
-func (m *message[T]) Fields(f *peer.Fields) { f.JSON(&m.value) }
+// Fields implements wire.Message.
+func (m *message[T]) Fields(f *wire.Fields) { f.JSON(&m.value) }
 
 const (
 	commandService peer.Service[message[recoveryplan.Request], message[recoveryplan.Plan]] = peer.Recover

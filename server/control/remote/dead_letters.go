@@ -15,6 +15,7 @@ import (
 
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/log/batch"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
@@ -230,11 +231,11 @@ type deadLetterRequest struct {
 	batch []byte
 }
 
-// Fields implements peer.Message.
-func (r *deadLetterRequest) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *deadLetterRequest) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.ID(f, &r.to.Topic)
-	peer.Int(f, &r.to.Partition)
+	wire.ID(f, &r.to.Topic)
+	wire.Int(f, &r.to.Partition)
 	f.Rest(&r.batch)
 }
 

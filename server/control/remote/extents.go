@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/coordinator"
 	"balsa/server/metadata"
@@ -57,16 +58,16 @@ const extentsService peer.Service[peer.Empty, ledExtents] = peer.Extents
 // ledExtents are the extents of the partitions that a broker leads.
 type ledExtents map[metadata.TopicPartition]coordinator.Extent
 
-// Fields implements peer.Message.
-func (l *ledExtents) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (l *ledExtents) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Entries(
+	wire.Entries(
 		f, (*map[metadata.TopicPartition]coordinator.Extent)(l),
 		func(p *metadata.TopicPartition, e *coordinator.Extent) {
-			peer.ID(f, &p.Topic)
-			peer.Int(f, &p.Partition)
-			peer.Int(f, &e.Start)
-			peer.Int(f, &e.End)
+			wire.ID(f, &p.Topic)
+			wire.Int(f, &p.Partition)
+			wire.Int(f, &e.Start)
+			wire.Int(f, &e.End)
 		},
 	)
 }

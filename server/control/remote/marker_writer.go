@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/coordinator"
 	"balsa/server/coordinator/group"
@@ -86,16 +87,16 @@ const markersService peer.Service[markerBatch, peer.Errors] = peer.Markers
 // markerBatch asks a broker to write transaction markers. The answer has an error for each.
 type markerBatch []handler.TransactionMarker
 
-// Fields implements peer.Message.
-func (b *markerBatch) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (b *markerBatch) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.List(f, (*[]handler.TransactionMarker)(b), 16+6, func(m *handler.TransactionMarker) {
-		peer.ID(f, &m.Partition.Topic)
-		peer.Int(f, &m.Partition.Partition)
-		peer.Int(f, &m.ProducerID)
-		peer.Int(f, &m.ProducerEpoch)
-		peer.Int(f, &m.CoordinatorEpoch)
+	wire.List(f, (*[]handler.TransactionMarker)(b), 16+6, func(m *handler.TransactionMarker) {
+		wire.ID(f, &m.Partition.Topic)
+		wire.Int(f, &m.Partition.Partition)
+		wire.Int(f, &m.ProducerID)
+		wire.Int(f, &m.ProducerEpoch)
+		wire.Int(f, &m.CoordinatorEpoch)
 		f.Bool(&m.Commit)
-		peer.Byte(f, &m.TransactionVersion)
+		wire.Byte(f, &m.TransactionVersion)
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/wire"
 	"balsa/server/coordinator"
 	"balsa/server/metadata"
 	"balsa/server/node/peer"
@@ -78,7 +79,7 @@ func messages() []messagetest.Example {
 func TestMessagesAreThoseOfEarlierReleases(t *testing.T) { messagetest.Golden(t, messages()) }
 
 func TestMessagesRefuseGarbage(t *testing.T) {
-	messagetest.Garbage(t, map[peer.Message][]string{
+	messagetest.Garbage(t, map[wire.Message][]string{
 		new(shareRequest):      {"", "0208016706a0060a00", "0107016706a0060a00"},
 		new(markerBatch):       {"", "01ff01", "0200"},
 		new(floorsRequest):     {"", "01e807", "01e807ffffffff0f", "0901"},

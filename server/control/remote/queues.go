@@ -11,6 +11,7 @@ import (
 	"balsa/internal/extension"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
 	"balsa/server/coordinator"
@@ -32,7 +33,7 @@ type Queues struct {
 	Config
 	partitions *partition.Manager
 	committed  func([]metadata.TopicID) ([]int32, []coordinator.CommittedFloor) // coordinator.Host.Committed
-	warning    throttle.LogLine                                                // only Run uses it
+	warning    throttle.LogLine                                                 // only Run uses it
 }
 
 // Run deletes records until ctx ends. It sends requests only if this node leads queues with records
@@ -133,11 +134,11 @@ type floorsRequest struct {
 	topics  []metadata.TopicID
 }
 
-// Fields implements peer.Message.
-func (q *floorsRequest) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (q *floorsRequest) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Uint(f, &q.version)
-	peer.List(f, &q.topics, 16, func(id *metadata.TopicID) { peer.ID(f, id) })
+	wire.Uint(f, &q.version)
+	wire.List(f, &q.topics, 16, func(id *metadata.TopicID) { wire.ID(f, id) })
 }
 
 var _ extension.Versioned = (*floorsRequest)(nil)
@@ -151,13 +152,13 @@ type floorsResponse struct {
 	floors []coordinator.CommittedFloor
 }
 
-// Fields implements peer.Message.
-func (a *floorsResponse) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (a *floorsResponse) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.List(f, &a.shards, 1, func(s *int32) { peer.Int(f, s) })
-	peer.List(f, &a.floors, 16+2, func(c *coordinator.CommittedFloor) {
-		peer.ID(f, &c.Topic)
-		peer.Int(f, &c.Partition)
-		peer.Int(f, &c.Offset)
+	wire.List(f, &a.shards, 1, func(s *int32) { wire.Int(f, s) })
+	wire.List(f, &a.floors, 16+2, func(c *coordinator.CommittedFloor) {
+		wire.ID(f, &c.Topic)
+		wire.Int(f, &c.Partition)
+		wire.Int(f, &c.Offset)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"balsa/internal/wire"
 	"balsa/server/coordinator"
 	"balsa/server/node/peer"
 	"balsa/server/queue/share"
@@ -34,44 +35,44 @@ type shareRequest struct {
 // shareVersion is the version of both messages.
 const shareVersion = 2
 
-// Fields implements peer.Message.
-func (r *shareRequest) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *shareRequest) Fields(f *wire.Fields) {
 	f.Version(shareVersion)
-	peer.Byte(f, &r.op)
+	wire.Byte(f, &r.op)
 	if r.op < shareInitialize || r.op > shareReport {
 		f.Fail(fmt.Errorf("unknown operation %d", r.op))
 	}
 	f.Str(&r.group)
-	peer.Int(f, &r.epoch.Shard)
-	peer.Int(f, &r.epoch.Term)
-	peer.Int(f, &r.epoch.Number)
-	peer.List(f, &r.starts, 16+2, func(s *coordinator.ShareStart) {
-		peer.ID(f, &s.Topic)
-		peer.Int(f, &s.Partition)
-		peer.Int(f, &s.Offset)
+	wire.Int(f, &r.epoch.Shard)
+	wire.Int(f, &r.epoch.Term)
+	wire.Int(f, &r.epoch.Number)
+	wire.List(f, &r.starts, 16+2, func(s *coordinator.ShareStart) {
+		wire.ID(f, &s.Topic)
+		wire.Int(f, &s.Partition)
+		wire.Int(f, &s.Offset)
 	})
 }
 
 // shareAnswer has the state of each partition of a request, in its order.
 type shareAnswer []coordinator.ShareState
 
-// Fields implements peer.Message.
-func (a *shareAnswer) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (a *shareAnswer) Fields(f *wire.Fields) {
 	f.Version(shareVersion)
-	peer.List(f, (*[]coordinator.ShareState)(a), 8, func(s *coordinator.ShareState) {
+	wire.List(f, (*[]coordinator.ShareState)(a), 8, func(s *coordinator.ShareState) {
 		peer.Error(f, &s.Err)
-		peer.Int(f, &s.Start)
-		peer.Int(f, &s.LeaderEpoch)
-		peer.Int(f, &s.Lag)
-		peer.Int(f, &s.InFlight)
-		peer.Int(f, &s.Delayed)
-		peer.Int(f, &s.DeadLettering)
+		wire.Int(f, &s.Start)
+		wire.Int(f, &s.LeaderEpoch)
+		wire.Int(f, &s.Lag)
+		wire.Int(f, &s.InFlight)
+		wire.Int(f, &s.Delayed)
+		wire.Int(f, &s.DeadLettering)
 		// Each range is sent as its distance from the end of the one before, and its length.
 		next := share.Offset(s.Start)
-		peer.List(f, &s.Decided, 2, func(r *share.Range) {
+		wire.List(f, &s.Decided, 2, func(r *share.Range) {
 			gap, length := r.First-next, r.Last+1-r.First
-			peer.Int(f, &gap)
-			peer.Int(f, &length)
+			wire.Int(f, &gap)
+			wire.Int(f, &length)
 			if f.Reading() {
 				*r = share.Range{First: next + gap, Last: next + gap + length - 1}
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"balsa/internal/timers"
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/coordinator"
 	"balsa/server/kafka/handler"
@@ -100,17 +101,17 @@ const transactionsService peer.Service[addPartitions, peer.Errors] = peer.Transa
 // each.
 type addPartitions coordinator.AddPartitions
 
-// Fields implements peer.Message.
-func (a *addPartitions) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (a *addPartitions) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Bool(&a.VerifyOnly)
-	peer.Byte(f, &a.Version)
+	wire.Byte(f, &a.Version)
 	f.Str(&a.TransactionalID)
-	peer.Int(f, &a.ProducerID)
-	peer.Int(f, &a.Epoch)
-	peer.Uint(f, &a.Metadata)
-	peer.List(f, &a.Partitions, 16+1, func(p *metadata.TopicPartition) {
-		peer.ID(f, &p.Topic)
-		peer.Int(f, &p.Partition)
+	wire.Int(f, &a.ProducerID)
+	wire.Int(f, &a.Epoch)
+	wire.Uint(f, &a.Metadata)
+	wire.List(f, &a.Partitions, 16+1, func(p *metadata.TopicPartition) {
+		wire.ID(f, &p.Topic)
+		wire.Int(f, &p.Partition)
 	})
 }

@@ -27,13 +27,13 @@ type request struct {
 	body         []byte
 }
 
-// Fields implements peer.Message.
-func (r *request) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *request) Fields(f *wire.Fields) {
 	f.Version(1)
-	r.caller.Fields((*wire.Fields)(f))
-	peer.Int(f, &r.key)
-	peer.Int(f, &r.version)
-	peer.Int(f, &r.timeout)
+	r.caller.Fields(f)
+	wire.Int(f, &r.key)
+	wire.Int(f, &r.version)
+	wire.Int(f, &r.timeout)
 	f.Rest(&r.body)
 }
 
@@ -53,8 +53,8 @@ func (r *request) RequiredMetadata(callers uint64) uint64 {
 // response is the encoded body of a Kafka response.
 type response struct{ body []byte }
 
-// Fields implements peer.Message.
-func (r *response) Fields(f *peer.Fields) { f.Rest(&r.body) }
+// Fields implements wire.Message.
+func (r *response) Fields(f *wire.Fields) { f.Rest(&r.body) }
 
 // serve answers a request that another broker has sent on.
 func (g *Gateway) serve(ctx context.Context, _ raft.NodeID, r request) (response, error) {

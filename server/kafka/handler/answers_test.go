@@ -12,6 +12,7 @@ import (
 
 	"balsa/log"
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/raft"
 	"balsa/server/metadata"
 )
@@ -190,7 +191,7 @@ func TestDescribeLogDirsWithHealth(t *testing.T) {
 	if h := protocol.HealthTag(&ask[*kmsg.DescribeLogDirsResponse](w, req).UnknownTags); h != nil {
 		t.Errorf("not asked for: %+v", h)
 	}
-	req.UnknownTags.Set(protocol.TagWantHealth, nil)
+	req.UnknownTags.Set(tagged.WantHealth, nil)
 	h := protocol.HealthTag(&ask[*kmsg.DescribeLogDirsResponse](w, req).UnknownTags)
 	if h == nil || !reflect.DeepEqual(*h, want) {
 		t.Errorf("got %+v, want %+v", h, want)

@@ -9,6 +9,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/acl"
+	"balsa/protocol/tagged"
 	"balsa/server/access"
 	"balsa/server/metadata"
 )
@@ -36,7 +37,7 @@ func (b *Broker) createWithinLogin(
 	ctx context.Context, r *Request, req *kmsg.CreateDelegationTokenRequest,
 ) (*kmsg.CreateDelegationTokenResponse, error) {
 	me := r.Caller.Principal
-	forOther := protocol.HasTag(&req.UnknownTags, protocol.TagAccessKey) && metadata.TokenOwner(req, me) != me
+	forOther := protocol.HasTag(&req.UnknownTags, tagged.AccessKey) && metadata.TokenOwner(req, me) != me
 	if r.login.credentialEnd.IsZero() || forOther {
 		return controlTokens[*kmsg.CreateDelegationTokenResponse](ctx, b, r.Caller, req)
 	}

@@ -40,8 +40,8 @@ func (b *Broker) describeCluster(ctx context.Context, r *Request, req *kmsg.Desc
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = clusterOperations
 	}
-	if b.SQSPort != nil && b.SQSPort() != 0 && protocol.HasTag(&req.UnknownTags, protocol.TagWantSQSPort) {
-		protocol.SetCountTag(&resp.UnknownTags, protocol.TagSQSPort, int64(b.SQSPort()))
+	if b.SQSPort != nil && b.SQSPort() != 0 && protocol.HasTag(&req.UnknownTags, tagged.WantSQSPort) {
+		protocol.SetCountTag(&resp.UnknownTags, tagged.SQSPort, int64(b.SQSPort()))
 	}
 	b.addOwned(ctx, r, &req.UnknownTags, resp)
 	b.addRouting(ctx, r, &req.UnknownTags, resp)

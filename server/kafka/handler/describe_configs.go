@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/protocol"
+	"balsa/protocol/tagged"
 )
 
 // maxDescribedBytes bounds the memory for one answer. It suffices for 8,000 topics with all
@@ -36,7 +36,7 @@ func (b *Broker) describeConfigs(_ context.Context, _ *Request, req *kmsg.Descri
 			one.Resources = []kmsg.DescribeConfigsRequestResource{asked}
 			answer = b.Configs.DescribeConfigs(img, &one).Resources[0]
 			if b.Owners != nil && asked.ResourceType == kmsg.ConfigResourceTypeGroupConfig && b.Owners.RuleAt(img).ForeignTarget(asked.ResourceName) {
-				answer.UnknownTags.Set(protocol.TagForeignTopic, nil)
+				answer.UnknownTags.Set(tagged.ForeignTopic, nil)
 			}
 		}
 		described += configsSize(answer.Configs)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/server/metadata"
 )
 
@@ -36,16 +37,16 @@ func (b *Broker) describeLogDirs(_ context.Context, _ *Request, req *kmsg.Descri
 			dir.Topics = b.appendSizes(dir.Topics, t, rt.Partitions)
 		}
 	}
-	if b.ArchiveOnly != nil && protocol.HasTag(&req.UnknownTags, protocol.TagTotalSize) {
+	if b.ArchiveOnly != nil && protocol.HasTag(&req.UnknownTags, tagged.TotalSize) {
 		b.addTotalSizes(img, dir.Topics)
 	}
 	resp.Dirs = []kmsg.DescribeLogDirsResponseDir{dir}
-	if b.Health != nil && protocol.HasTag(&req.UnknownTags, protocol.TagWantHealth) {
+	if b.Health != nil && protocol.HasTag(&req.UnknownTags, tagged.WantHealth) {
 		if err := protocol.SetHealthTag(&resp.UnknownTags, b.Health()); err != nil {
 			resp.ErrorCode = kerr.UnknownServerError.Code
 		}
 	}
-	if b.Owners != nil && protocol.HasTag(&req.UnknownTags, protocol.TagWantOwnerProblems) {
+	if b.Owners != nil && protocol.HasTag(&req.UnknownTags, tagged.WantOwnerProblems) {
 		protocol.SetScheduleProblemsTag(&resp.UnknownTags, b.Owners.ScheduleProblems())
 		if err := protocol.SetOwnerProblemsTag(&resp.UnknownTags, b.Owners.Problems()); err != nil {
 			resp.ErrorCode = kerr.UnknownServerError.Code
@@ -54,13 +55,13 @@ func (b *Broker) describeLogDirs(_ context.Context, _ *Request, req *kmsg.Descri
 	return resp
 }
 
-// addTotalSizes adds TagTotalSize to the partitions of topics, which are in img.
+// addTotalSizes adds tagged.TotalSize to the partitions of topics, which are in img.
 func (b *Broker) addTotalSizes(img *metadata.Image, topics []kmsg.DescribeLogDirsResponseDirTopic) {
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			if bytes, ok := b.ArchiveOnly(img.TopicsByName[t.Topic].ID, p.Partition); ok {
-				protocol.SetCountTag(&p.UnknownTags, protocol.TagTotalSize, p.Size+bytes)
+				protocol.SetCountTag(&p.UnknownTags, tagged.TotalSize, p.Size+bytes)
 			}
 		}
 	}

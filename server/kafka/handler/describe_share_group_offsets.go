@@ -48,7 +48,7 @@ func (b *Broker) describeShareGroupOffsets(ctx context.Context, r *Request) Repl
 func hideKeys(t *kmsg.DescribeShareGroupOffsetsResponseGroupTopic, rights *access.Rights) {
 	for i := range t.Partitions {
 		tags := &t.Partitions[i].UnknownTags
-		value := protocol.BytesTag(tags, protocol.TagReport)
+		value := protocol.BytesTag(tags, tagged.Report)
 		if value == nil || rights.May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, t.Topic) {
 			continue
 		}
@@ -58,6 +58,6 @@ func hideKeys(t *kmsg.DescribeShareGroupOffsetsResponseGroupTopic, rights *acces
 		if report.Misplaced != nil {
 			report.Misplaced.Client = ""
 		}
-		tags.Set(protocol.TagReport, report.JSON())
+		tags.Set(tagged.Report, report.JSON())
 	}
 }

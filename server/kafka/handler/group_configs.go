@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/server/access/ownership"
 )
 
@@ -36,7 +36,7 @@ func incrementalChange(asked *kmsg.IncrementalAlterConfigsRequestResource) *owne
 		}
 	}
 	asked.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == protocol.TagAdopt {
+		if tag == tagged.Adopt {
 			change.Adopt = string(value)
 		}
 	})

@@ -149,10 +149,10 @@ type Broker struct {
 	Elections    Elections
 	Quorum       Quorum
 	Markers      Markers
-	Partitions   Partitions        // LocalPartitions(manager); set it before NewDispatcher
+	Partitions   Partitions         // LocalPartitions(manager); set it before NewDispatcher
 	Configs      *metadata.Resolver // for DescribeConfigs
-	AutoCreate   func() bool       // auto.create.topics.enable; nil: false
-	LogDir       string            // log.dirs, for DescribeLogDirs
+	AutoCreate   func() bool        // auto.create.topics.enable; nil: false
+	LogDir       string             // log.dirs, for DescribeLogDirs
 	// FetchMaxBytes bounds the records of one fetch, even if the client asks for more
 	// (fetch.max.bytes). A single larger batch is still sent whole (KIP-74).
 	FetchMaxBytes int
@@ -179,7 +179,7 @@ type Broker struct {
 	DiskUsage func() (total, usable int64, err error)
 	// ArchiveOnly returns the bytes of a local replica that only the archive has. May be nil.
 	ArchiveOnly func(topic metadata.TopicID, partition int32) (bytes int64, ok bool)
-	// Health returns the state of this broker, for TagWantHealth. Nil: the broker does not tell.
+	// Health returns the state of this broker, for tagged.WantHealth. Nil: the broker does not tell.
 	Health func() protocol.Health
 	// History has the last hour of topics and groups, and learns of workers. May be nil.
 	History *history.Node

@@ -46,7 +46,7 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, r *Request, req *k
 	}
 	for i := range resp.Resources {
 		if answer := &resp.Resources[i]; answer.ErrorCode == 0 && adopted[answer.ResourceName] {
-			answer.UnknownTags.Set(protocol.TagAdopted, nil)
+			answer.UnknownTags.Set(tagged.Adopted, nil)
 		}
 	}
 	resp.Resources = append(resp.Resources, local...)

@@ -12,12 +12,13 @@ import (
 	"balsa/protocol"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/schedule"
+	"balsa/protocol/tagged"
 	"balsa/server/access"
 	"balsa/server/queue/share"
 	"balsa/server/stats/history"
 )
 
-// maxStatesQuery bounds the value of protocol.TagWantStates. JSON writes a byte of the group's id
+// maxStatesQuery bounds the value of tagged.WantStates. JSON writes a byte of the group's id
 // in up to six.
 const maxStatesQuery = 6*protocol.MaxString + 100
 
@@ -40,19 +41,19 @@ func (b *Broker) answerQueueTags(r *Request, req *kmsg.ListOffsetsRequest, resp 
 	if inspector == nil {
 		return
 	}
-	if producer, _ := protocol.CountTag(&req.UnknownTags, protocol.TagWantLastTick); schedule.IsProducer(producer) {
+	if producer, _ := protocol.CountTag(&req.UnknownTags, tagged.WantLastTick); schedule.IsProducer(producer) {
 		last, _ := inspector.LastTick(producer)
-		protocol.SetCountTag(&p.UnknownTags, protocol.TagLastTick, max(last.UnixMilli(), 0))
+		protocol.SetCountTag(&p.UnknownTags, tagged.LastTick, max(last.UnixMilli(), 0))
 	}
-	if query := protocol.BytesTag(&req.UnknownTags, protocol.TagWantStates); query != nil {
+	if query := protocol.BytesTag(&req.UnknownTags, tagged.WantStates); query != nil {
 		states, err := b.messageStates(r.Rights, topic, inspector, query)
 		if p.ErrorCode = errorCode(err); err == nil {
-			p.UnknownTags.Set(protocol.TagStates, states)
+			p.UnknownTags.Set(tagged.States, states)
 		}
 	}
 }
 
-// messageStates returns the value of protocol.TagStates. It needs the right to read the topic,
+// messageStates returns the value of tagged.States. It needs the right to read the topic,
 // because the errors of workers may quote the records.
 func (b *Broker) messageStates(
 	rights *access.Rights, topic string, inspector queueInspector, query []byte,

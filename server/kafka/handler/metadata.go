@@ -96,7 +96,7 @@ func (b *Broker) describeTopics(
 
 // markQueues tells a client that asks for it which of the topics are queues.
 func (b *Broker) markQueues(img *metadata.Image, req *kmsg.MetadataRequest, topics []kmsg.MetadataResponseTopic) {
-	if !protocol.HasTag(&req.UnknownTags, protocol.TagWantIsQueue) {
+	if !protocol.HasTag(&req.UnknownTags, tagged.WantIsQueue) {
 		return
 	}
 	for i := range topics {
@@ -112,7 +112,7 @@ func (b *Broker) markQueues(img *metadata.Image, req *kmsg.MetadataRequest, topi
 					mt.UnknownTags.Set(tagged.GatherAll, nil)
 				}
 			}
-			protocol.SetCountTag(&mt.UnknownTags, protocol.TagIsQueue, isQueue)
+			protocol.SetCountTag(&mt.UnknownTags, tagged.IsQueue, isQueue)
 		}
 	}
 }

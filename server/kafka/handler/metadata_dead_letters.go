@@ -12,7 +12,7 @@ import (
 )
 
 // markDeadLetters adds tagged.Sources to topics. Without it a client would have to list the
-// groups of all brokers to learn about one topic. The rights are those of TagDeadLetterTopic.
+// groups of all brokers to learn about one topic. The rights are those of tagged.DeadLetterTopic.
 func (b *Broker) markDeadLetters(rights *access.Rights, topics []kmsg.MetadataResponseTopic) {
 	img := b.Metadata.Image()
 	for i := range topics {

@@ -338,12 +338,12 @@ func (*producing) succeed(rp *kmsg.ProduceRequestTopicPartition, sp *kmsg.Produc
 	sp.BaseOffset = int64(done.BaseOffset)
 	sp.LogAppendTime = done.LogAppendTime
 	sp.LogStartOffset = int64(done.LogStartOffset)
-	if len(done.Repeated) > 0 && protocol.HasTag(&rp.UnknownTags, protocol.TagWantRepeated) {
+	if len(done.Repeated) > 0 && protocol.HasTag(&rp.UnknownTags, tagged.WantRepeated) {
 		repeated := make([]protocol.Repeated, len(done.Repeated))
 		for i, r := range done.Repeated {
 			repeated[i] = protocol.Repeated{Index: int32(r.Index), Original: int64(r.Original)}
 		}
-		protocol.SetRepeatedTag(&sp.UnknownTags, protocol.TagRepeated, repeated)
+		protocol.SetRepeatedTag(&sp.UnknownTags, tagged.Repeated, repeated)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/protocol"
 	"balsa/protocol/acl"
+	"balsa/protocol/tagged"
 	"balsa/server/metadata"
 )
 
@@ -157,7 +157,7 @@ func TestNoEndlessKeyForALoginThatEnds(t *testing.T) {
 		w.session = w.dispatcher.Open(Connection{Principal: alice.Principal, Expires: time.Now().Add(left)})
 		req := kmsg.NewPtrCreateDelegationTokenRequest()
 		req.Version = 3
-		req.UnknownTags.Set(protocol.TagAccessKey, nil)
+		req.UnknownTags.Set(tagged.AccessKey, nil)
 		resp := ask[*kmsg.CreateDelegationTokenResponse](w, req)
 		given := resp.ErrorCode == 0 || len(resp.HMAC) > 0
 		if given != (left > 0) || given && (lifetime <= 0 || lifetime >= left) {

@@ -90,8 +90,8 @@ type acknowledging struct {
 	lock          time.Duration  // new lock of renewed records; 0: the group's setting
 	delay         time.Duration  // before released records are available again
 	unseen        bool           // released records do not count as delivered
-	cancel        bool           // the records wait, and are not to be delivered; see protocol.TagCancel
-	purge         bool           // see protocol.TagPurge
+	cancel        bool           // the records wait, and are not to be delivered; see tagged.Cancel
+	purge         bool           // see tagged.Purge
 	running       bool           // see tagged.CancelRunning
 	promote       bool           // see tagged.Promote
 	keepReceipt   bool           // see tagged.KeepReceipt
@@ -107,10 +107,10 @@ type acknowledged struct {
 	metadata.TopicPartition // with the topic id that clients use
 
 	acks    []share.Ack
-	types   int             // number of acknowledgement types in acks
+	types   int              // number of acknowledgement types in acks
 	topicID metadata.TopicID // the topic's id in the cluster
-	replica completeReplica // that made the change
-	change  ShareChange     // nil: nothing to wait for
+	replica completeReplica  // that made the change
+	change  ShareChange      // nil: nothing to wait for
 	err     error
 }
 
@@ -253,14 +253,14 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 		election: &electionWait{work: &r.work},
 	}
 	var err error
-	if a.lock, err = shareTime(&req.UnknownTags, protocol.TagRenewLock); err != nil {
+	if a.lock, err = shareTime(&req.UnknownTags, tagged.RenewLock); err != nil {
 		return nil, nil, err
 	}
-	if a.delay, err = shareTime(&req.UnknownTags, protocol.TagReleaseDelay); err != nil {
+	if a.delay, err = shareTime(&req.UnknownTags, tagged.ReleaseDelay); err != nil {
 		return nil, nil, err
 	}
-	a.workerError = queueing.WorkerError(string(protocol.BytesTag(&req.UnknownTags, protocol.TagWorkerError)))
-	a.unseen = protocol.HasTag(&req.UnknownTags, protocol.TagReturn)
+	a.workerError = queueing.WorkerError(string(protocol.BytesTag(&req.UnknownTags, tagged.WorkerError)))
+	a.unseen = protocol.HasTag(&req.UnknownTags, tagged.Return)
 	a.keepReceipt = protocol.HasTag(&req.UnknownTags, tagged.KeepReceipt)
 	if err := a.readOperation(&req.UnknownTags); err != nil {
 		return nil, nil, err
@@ -323,7 +323,7 @@ func (a *acknowledging) answer(resp *kmsg.ShareAcknowledgeResponse) {
 		rp.CurrentLeader.LeaderID, rp.CurrentLeader.LeaderEpoch = -1, -1
 		if a.purge && p.change != nil && p.err == nil {
 			if records, ok := p.replica.purged(p.change); ok {
-				protocol.SetCountTag(&rp.UnknownTags, protocol.TagPurge, records)
+				protocol.SetCountTag(&rp.UnknownTags, tagged.Purge, records)
 			}
 		}
 		if isNotLeader(rp.ErrorCode) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/raft"
 	"balsa/server/metadata"
 	"balsa/server/queue/share"
@@ -168,10 +169,10 @@ func TestShareAcknowledgeRefuses(t *testing.T) {
 		{"no group", func(_ *world, r *kmsg.ShareAcknowledgeRequest) { r.GroupID = nil }, kerr.InvalidRequest},
 		{"no member", func(_ *world, r *kmsg.ShareAcknowledgeRequest) { r.MemberID = nil }, kerr.InvalidRequest},
 		{"long lock", func(_ *world, r *kmsg.ShareAcknowledgeRequest) {
-			protocol.SetMillisTag(&r.UnknownTags, protocol.TagRenewLock, longestShareLock+time.Millisecond)
+			protocol.SetMillisTag(&r.UnknownTags, tagged.RenewLock, longestShareLock+time.Millisecond)
 		}, kerr.InvalidRequest},
 		{"bad delay", func(_ *world, r *kmsg.ShareAcknowledgeRequest) {
-			r.UnknownTags.Set(protocol.TagReleaseDelay, []byte{0xff, 0xff, 0xff, 0xff})
+			r.UnknownTags.Set(tagged.ReleaseDelay, []byte{0xff, 0xff, 0xff, 0xff})
 		}, kerr.InvalidRequest},
 	} {
 		for version := int16(1); version <= 2; version++ {
@@ -211,8 +212,8 @@ func TestShareAcknowledgeTimes(t *testing.T) {
 	r.shareCalls()
 	req := acknowledges("m", 1, ack(t0, 0, 1, 4, 2))
 	req.IsRenewAck = true
-	protocol.SetMillisTag(&req.UnknownTags, protocol.TagRenewLock, time.Hour)
-	protocol.SetMillisTag(&req.UnknownTags, protocol.TagReleaseDelay, time.Minute)
+	protocol.SetMillisTag(&req.UnknownTags, tagged.RenewLock, time.Hour)
+	protocol.SetMillisTag(&req.UnknownTags, tagged.ReleaseDelay, time.Minute)
 	resp := ask[*kmsg.ShareAcknowledgeResponse](w, req)
 	if calls := r.shareCalls(); len(calls) != 1 || !strings.HasSuffix(calls[0], "lock 1h0m0s delay 1m0s") || acksText(resp) != "t0 NONE" {
 		t.Errorf("%q, %q", calls, acksText(resp))
@@ -221,7 +222,7 @@ func TestShareAcknowledgeTimes(t *testing.T) {
 		t.Errorf("locked for %d ms", resp.AcquisitionLockTimeoutMillis)
 	}
 	req = acknowledges("m", 2, ack(t0, 1, 1, 2))
-	req.UnknownTags.Set(protocol.TagReturn, nil)
+	req.UnknownTags.Set(tagged.Return, nil)
 	ask[*kmsg.ShareAcknowledgeResponse](w, req)
 	if calls := r.shareCalls(); len(calls) != 1 || !strings.Contains(calls[0], fmt.Sprint([]share.AckType{share.Return})) {
 		t.Errorf("what nobody has seen is released by %q", calls)
@@ -241,7 +242,7 @@ func TestShareAcknowledgeDelivery(t *testing.T) {
 		w.shares(sharesFrom("m", 0, t0), "t0 0-0")
 		r.shareCalls()
 		topic := ack(t0, 0, 0, 1)
-		topic.Partitions[0].AcknowledgementBatches[0].UnknownTags.Set(protocol.TagDelivery, []byte(test.tag))
+		topic.Partitions[0].AcknowledgementBatches[0].UnknownTags.Set(tagged.Delivery, []byte(test.tag))
 		if got := acksText(ask[*kmsg.ShareAcknowledgeResponse](w, acknowledges("m", 1, topic))); got != test.want {
 			t.Errorf("%x: %q, want %q", test.tag, got, test.want)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/rules/bounds"
+	"balsa/protocol/tagged"
 	"balsa/server/metadata"
 	"balsa/server/queue/delivery"
 	"balsa/server/queue/share"
@@ -37,8 +38,8 @@ type shareFetching struct {
 	memory        *delivery.Claim // for the records
 	maxBytes      int
 	minBytes      int
-	overLimit     bool                             // the request has protocol.TagWantOverLimit
-	epochs        map[metadata.TopicPartition]int64 // protocol.TagStateEpoch in the request
+	overLimit     bool                              // the request has tagged.WantOverLimit
+	epochs        map[metadata.TopicPartition]int64 // tagged.StateEpoch in the request
 
 	// Results of the last attempt:
 	results  []shareFetched
@@ -54,8 +55,8 @@ type shareFetched struct {
 	metadata.TopicPartition // with the topic id that clients use
 
 	topicID   metadata.TopicID // the topic's id in the cluster
-	replica   completeReplica // nil: not on this broker
-	acquiring ShareAcquiring  // nil: no records were acquired
+	replica   completeReplica  // nil: not on this broker
+	acquiring ShareAcquiring   // nil: no records were acquired
 	response  protocol.ShareFetchPartition
 	records   []byte
 }
@@ -109,12 +110,12 @@ func (b *Broker) beginShareFetch(r *Request) (*shareFetching, error) {
 		renew: req.IsRenewAck, election: &f.election,
 	}
 	f.readPartitions()
-	f.overLimit = protocol.HasTag(&req.UnknownTags, protocol.TagWantOverLimit)
-	if n, ok := protocol.CountTag(&req.UnknownTags, protocol.TagKeyRecords); ok {
+	f.overLimit = protocol.HasTag(&req.UnknownTags, tagged.WantOverLimit)
+	if n, ok := protocol.CountTag(&req.UnknownTags, tagged.KeyRecords); ok {
 		f.keyRecords = int(min(n, int64(req.MaxRecords)))
 	}
 	var err error
-	if f.lock, err = shareTime(&req.UnknownTags, protocol.TagVisibility); err != nil {
+	if f.lock, err = shareTime(&req.UnknownTags, tagged.Visibility); err != nil {
 		return nil, err
 	}
 	var ended []*endedShareSession
@@ -143,7 +144,7 @@ func (f *shareFetching) readPartitions() {
 		for j := range t.Partitions {
 			rp := &t.Partitions[j]
 			key := metadata.TopicPartition{Topic: t.TopicID, Partition: rp.Partition}
-			if epoch, ok := protocol.CountTag(&rp.UnknownTags, protocol.TagStateEpoch); ok {
+			if epoch, ok := protocol.CountTag(&rp.UnknownTags, tagged.StateEpoch); ok {
 				if f.epochs == nil {
 					f.epochs = map[metadata.TopicPartition]int64{}
 				}

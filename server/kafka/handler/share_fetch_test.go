@@ -13,6 +13,7 @@ import (
 
 	"balsa/log"
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/metadata"
@@ -141,8 +142,8 @@ func TestShareFetchAsksPartitions(t *testing.T) {
 	}
 	req := sharesFrom("m", 0, t0, t1)
 	req.MaxBytes, req.MaxRecords, req.BatchSize, req.ShareAcquireMode = int32(4*len(batch)), 7, 3, acquireRecords
-	protocol.SetMillisTag(&req.UnknownTags, protocol.TagVisibility, 90*time.Second)
-	protocol.SetCountTag(&req.UnknownTags, protocol.TagKeyRecords, 5)
+	protocol.SetMillisTag(&req.UnknownTags, tagged.Visibility, 90*time.Second)
+	protocol.SetCountTag(&req.UnknownTags, tagged.KeyRecords, 5)
 	resp := w.shares(req, "t0 0-1 2-3 4-5, t1 0-0")
 	first, second := w.replica(idT, 0).shares.acquires[0], w.replica(idT, 1).shares.acquires[0]
 	if first.Group != "g" || first.Member != "m" || first.MaxRecords != 7 || first.BatchSize != 3 || !first.RecordLimit ||
@@ -235,13 +236,13 @@ func TestShareFetchRefuses(t *testing.T) {
 		{"renew and records", func(_ *world, r *kmsg.ShareFetchRequest) { renew(r); r.MaxRecords = 1 }, kerr.InvalidRequest},
 		{"renew and wait", func(_ *world, r *kmsg.ShareFetchRequest) { renew(r); r.MaxWaitMillis = 1 }, kerr.InvalidRequest},
 		{"longest lock", func(_ *world, r *kmsg.ShareFetchRequest) {
-			protocol.SetMillisTag(&r.UnknownTags, protocol.TagVisibility, longestShareLock)
+			protocol.SetMillisTag(&r.UnknownTags, tagged.Visibility, longestShareLock)
 		}, nil},
 		{"longer lock", func(_ *world, r *kmsg.ShareFetchRequest) {
-			protocol.SetMillisTag(&r.UnknownTags, protocol.TagVisibility, longestShareLock+time.Millisecond)
+			protocol.SetMillisTag(&r.UnknownTags, tagged.Visibility, longestShareLock+time.Millisecond)
 		}, kerr.InvalidRequest},
 		{"no lock at all", func(_ *world, r *kmsg.ShareFetchRequest) {
-			r.UnknownTags.Set(protocol.TagVisibility, []byte{1})
+			r.UnknownTags.Set(tagged.Visibility, []byte{1})
 		}, kerr.InvalidRequest},
 		{"opening with acknowledgements", func(_ *world, r *kmsg.ShareFetchRequest) { piggyback(r, t0, 0, 0, 1) }, kerr.InvalidRequest},
 	} {

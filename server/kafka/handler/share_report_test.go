@@ -8,6 +8,7 @@ import (
 
 	"balsa/protocol"
 	"balsa/protocol/rules/keylimit"
+	"balsa/protocol/tagged"
 )
 
 func TestOnlyReadersOfATopicSeeItsKeys(t *testing.T) {
@@ -17,9 +18,9 @@ func TestOnlyReadersOfATopicSeeItsKeys(t *testing.T) {
 	for name, want := range map[string][]byte{"a": whole.JSON(), "b": numbers.JSON()} {
 		topic := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: name, Partitions: make([]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition, 1)}
 		tags := &topic.Partitions[0].UnknownTags
-		tags.Set(protocol.TagReport, whole.JSON())
+		tags.Set(tagged.Report, whole.JSON())
 		hideKeys(&topic, rightsToA(kmsg.ACLResourceTypeTopic))
-		if got := protocol.BytesTag(tags, protocol.TagReport); !bytes.Equal(got, want) {
+		if got := protocol.BytesTag(tags, tagged.Report); !bytes.Equal(got, want) {
 			t.Errorf("the report about topic %s is %s, want %s", name, got, want)
 		}
 	}

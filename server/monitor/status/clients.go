@@ -7,6 +7,7 @@ import (
 
 	"balsa/internal/human"
 	"balsa/internal/safetext"
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/console"
 	"balsa/server/kafka/gateway"
@@ -73,16 +74,16 @@ const connectionsService peer.Service[peer.Empty, clientList] = peer.Connections
 // clientList has the connections of clients to one node.
 type clientList []console.Connection
 
-// Fields implements peer.Message.
-func (l *clientList) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (l *clientList) Fields(f *wire.Fields) {
 	const leastBytes = 6 // of a connection: one for each field
 	f.Version(1)
-	peer.List(f, (*[]console.Connection)(l), leastBytes, func(c *console.Connection) {
+	wire.List(f, (*[]console.Connection)(l), leastBytes, func(c *console.Connection) {
 		f.Str(&c.ClientID)
 		f.Str(&c.User)
 		f.Str(&c.Address)
 		f.Str(&c.Listener)
 		f.Str(&c.Software)
-		peer.Int(f, &c.Received)
+		wire.Int(f, &c.Received)
 	})
 }

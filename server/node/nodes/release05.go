@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/protocol/rules/nodestate"
 	"balsa/raft"
@@ -39,15 +40,15 @@ type outages05 struct {
 	groups map[raft.GroupID]log.Epoch
 }
 
-// Fields implements peer.Message.
-func (o *outages05) Fields(f *peer.Fields) {
-	peer.Fixed64(f, &o.process)
-	peer.Fixed64(f, &o.number)
+// Fields implements wire.Message.
+func (o *outages05) Fields(f *wire.Fields) {
+	wire.Fixed64(f, &o.process)
+	wire.Fixed64(f, &o.number)
 	f.Version(1)
-	peer.Entries(f, &o.groups, func(id *raft.GroupID, epoch *log.Epoch) {
-		peer.ID(f, &id.Topic)
-		peer.Fixed32(f, &id.Partition)
-		peer.Fixed32(f, epoch)
+	wire.Entries(f, &o.groups, func(id *raft.GroupID, epoch *log.Epoch) {
+		wire.ID(f, &id.Topic)
+		wire.Fixed32(f, &id.Partition)
+		wire.Fixed32(f, epoch)
 	})
 }
 
@@ -57,8 +58,8 @@ type health05 struct {
 	Fastest   time.Duration       `json:"fastest_ns,omitempty"`
 }
 
-// Fields implements peer.Message.
-func (h *health05) Fields(f *peer.Fields) { f.JSON(h) }
+// Fields implements wire.Message.
+func (h *health05) Fields(f *wire.Fields) { f.JSON(h) }
 
 func (r *Report) outages05() outages05 {
 	o := outages05{numbered05{r.Process, r.Number}, map[raft.GroupID]log.Epoch{}}

@@ -11,7 +11,6 @@ import (
 	"balsa/log"
 	"balsa/protocol/rules/nodestate"
 	"balsa/raft"
-	"balsa/server/node/peer"
 )
 
 // Stage tells how far a process has come.
@@ -49,9 +48,9 @@ type version struct {
 	Number  uint64 // grows with each change in this process, because reports can overtake each other
 }
 
-func (v *version) fields(f *peer.Fields) {
-	peer.Fixed64(f, &v.Process)
-	peer.Uint(f, &v.Number)
+func (v *version) fields(f *wire.Fields) {
+	wire.Fixed64(f, &v.Process)
+	wire.Uint(f, &v.Number)
 }
 
 // heard is a process of a node.
@@ -84,39 +83,39 @@ func (r *Report) differs(o *Report) bool {
 		!maps.Equal(r.Replicas.NotLed, o.Replicas.NotLed) || !slices.Equal(r.Hears, o.Hears)
 }
 
-// Fields implements peer.Message. A reader skips the bytes after the fields that it knows, so a later
+// Fields implements wire.Message. A reader skips the bytes after the fields that it knows, so a later
 // release can append fields.
-func (r *Report) Fields(f *peer.Fields) {
+func (r *Report) Fields(f *wire.Fields) {
 	const groupBytes, heardBytes = 17, 9 // at least
 	f.Version(1)
 	r.fields(f)
-	peer.Byte(f, &r.Stage)
-	peer.Uint(f, &r.Services[0])
-	peer.Uint(f, &r.Services[1])
+	wire.Byte(f, &r.Stage)
+	wire.Uint(f, &r.Services[0])
+	wire.Uint(f, &r.Services[1])
 	f.Str((*string)(&r.Disk.Condition))
-	peer.Int(f, &r.Disk.Slowest)
-	peer.Int(f, &r.Disk.Fastest)
-	peer.List(f, &r.Hears, heardBytes, func(h *heard) {
-		peer.Int(f, &h.node)
-		peer.Fixed64(f, &h.process)
+	wire.Int(f, &r.Disk.Slowest)
+	wire.Int(f, &r.Disk.Fastest)
+	wire.List(f, &r.Hears, heardBytes, func(h *heard) {
+		wire.Int(f, &h.node)
+		wire.Fixed64(f, &h.process)
 	})
-	peer.Int(f, &r.Clock)
+	wire.Int(f, &r.Clock)
 	if f.Bool(&r.Brief); !r.Brief {
 		groupMap(f, &r.Replicas.OutOfService, groupBytes, func(*struct{}) {})
-		groupMap(f, &r.Replicas.NotLed, groupBytes+1, func(epoch *log.Epoch) { peer.Int(f, epoch) })
+		groupMap(f, &r.Replicas.NotLed, groupBytes+1, func(epoch *log.Epoch) { wire.Int(f, epoch) })
 	}
 	r.Has.fields(f)
-	if r.WrongClock || (*wire.Fields)(f).More() {
+	if r.WrongClock || f.More() {
 		f.Bool(&r.WrongClock)
 	}
 	f.Rest(new([]byte))
 }
 
 // groupMap describes a map by group, each of whose entries has at least some bytes.
-func groupMap[V any](f *peer.Fields, m *map[raft.GroupID]V, least uint64, value func(*V)) {
-	wire.Map((*wire.Fields)(f), m, least, compareGroups, func(id *raft.GroupID, v *V) {
-		peer.ID(f, &id.Topic)
-		peer.Int(f, &id.Partition)
+func groupMap[V any](f *wire.Fields, m *map[raft.GroupID]V, least uint64, value func(*V)) {
+	wire.Map(f, m, least, compareGroups, func(id *raft.GroupID, v *V) {
+		wire.ID(f, &id.Topic)
+		wire.Int(f, &id.Partition)
 		value(v)
 	})
 }

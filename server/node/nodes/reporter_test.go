@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/protocol/rules/nodestate"
 	"balsa/raft"
@@ -142,7 +143,7 @@ func messages() []messagetest.Example {
 
 func TestMessages(t *testing.T) {
 	messagetest.Golden(t, messages())
-	messagetest.Garbage(t, map[peer.Message][]string{
+	messagetest.Garbage(t, map[wire.Message][]string{
 		new(Report):    {"", "01", "02100000000000000003", "01100000000000000003010440000000ff"},
 		new(outages05): {"", "1000000000000000", "10000000000000000000000000000003"},
 	})

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/node/peer"
 )
@@ -127,11 +128,11 @@ type relayedCall struct {
 	payload []byte
 }
 
-// Fields implements peer.Message.
-func (c *relayedCall) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (c *relayedCall) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Int(f, &c.node)
-	peer.Byte(f, &c.service)
+	wire.Int(f, &c.node)
+	wire.Byte(f, &c.service)
 	f.Rest(&c.payload)
 }
 
@@ -140,8 +141,8 @@ type relayedResponse struct {
 	payload []byte
 }
 
-// Fields implements peer.Message.
-func (a *relayedResponse) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (a *relayedResponse) Fields(f *wire.Fields) {
 	f.Bool(&a.lost)
 	f.Rest(&a.payload)
 }

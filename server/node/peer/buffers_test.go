@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"testing"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/node/peer"
 	"balsa/server/node/peer/peertest"
@@ -15,7 +16,7 @@ import (
 
 type blob []byte
 
-func (b *blob) Fields(f *peer.Fields) { f.Rest((*[]byte)(b)) }
+func (b *blob) Fields(f *wire.Fields) { f.Rest((*[]byte)(b)) }
 
 func TestACallAllocatesNoCopyOfItsRequest(t *testing.T) {
 	const service, size = peer.Service[blob, peer.Empty](peer.Push), 1 << 20

@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 )
 
@@ -17,12 +18,12 @@ type envelope struct {
 	message []byte
 }
 
-// Fields implements Message.
-func (e *envelope) Fields(f *Fields) {
+// Fields implements wire.Message.
+func (e *envelope) Fields(f *wire.Fields) {
 	f.Version(1)
-	Fixed64(f, &e.process)
-	Int(f, &e.term)
-	Uint(f, &e.metadata)
+	wire.Fixed64(f, &e.process)
+	wire.Int(f, &e.term)
+	wire.Uint(f, &e.metadata)
 	f.Str(&e.refusal)
 	f.Rest(&e.message)
 }
@@ -59,12 +60,12 @@ func (p *Peers) CallEncoded(ctx context.Context, to raft.NodeID, service uint8, 
 }
 
 // call is CallEncoded for a request that is not encoded yet.
-func (p *Peers) call(ctx context.Context, to raft.NodeID, service uint8, request Message) ([]byte, error) {
+func (p *Peers) call(ctx context.Context, to raft.NodeID, service uint8, request wire.Message) ([]byte, error) {
 	if p.state == nil {
 		return p.transport.Call(ctx, to, service, Encode(request))
 	}
 	call := p.buffers.Fill(func(b []byte) []byte { // the message is the envelope's last field
-		return appendMessage(appendMessage(b, &envelope{basis: p.state.basis(p.Node())}), request)
+		return wire.Append(wire.Append(b, &envelope{basis: p.state.basis(p.Node())}), request)
 	})
 	defer p.buffers.Put(call)
 	b, err := p.transport.Call(ctx, to, enveloped+service, call)

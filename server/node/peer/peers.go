@@ -11,6 +11,7 @@ import (
 
 	"balsa/internal/bytepool"
 	"balsa/internal/invariant"
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/raft/peererr"
 )
@@ -132,8 +133,8 @@ func (p *Peers) HandleEncoded(service uint8, answer raft.Service) {
 // encoded is a message of any type.
 type encoded []byte
 
-// Fields implements Message.
-func (e *encoded) Fields(f *Fields) { f.Rest((*[]byte)(e)) }
+// Fields implements wire.Message.
+func (e *encoded) Fields(f *wire.Fields) { f.Rest((*[]byte)(e)) }
 
 // Encoded returns a handler that takes and returns encoded messages, for raft.Host.Handle.
 func Encoded[Q, A any, PQ message[Q], PA message[A]](
@@ -204,7 +205,7 @@ func CallEach[Q, A any, PQ message[Q], PA message[A]](
 }
 
 func send[A any, PA message[A]](
-	ctx context.Context, p *Peers, to raft.NodeID, service uint8, request Message,
+	ctx context.Context, p *Peers, to raft.NodeID, service uint8, request wire.Message,
 ) (answer A, err error) {
 	count, began := &p.calls[service], time.Now()
 	b, err := p.call(ctx, to, service, request)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/node/peer"
 	"balsa/server/node/peer/peertest"
@@ -32,18 +33,18 @@ type sample struct {
 	rest   []byte
 }
 
-func (s *sample) Fields(f *peer.Fields) {
+func (s *sample) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Bool(&s.flag)
-	peer.Byte(f, &s.small)
+	wire.Byte(f, &s.small)
 	f.Str(&s.text)
-	peer.Int(f, &s.epoch)
-	peer.Int(f, &s.offset)
-	peer.Uint(f, &s.count)
-	peer.Fixed32(f, &s.word)
-	peer.Fixed64(f, &s.long)
-	peer.ID(f, &s.id)
-	peer.List(f, &s.list, 1, func(n *int32) { peer.Int(f, n) })
+	wire.Int(f, &s.epoch)
+	wire.Int(f, &s.offset)
+	wire.Uint(f, &s.count)
+	wire.Fixed32(f, &s.word)
+	wire.Fixed64(f, &s.long)
+	wire.ID(f, &s.id)
+	wire.List(f, &s.list, 1, func(n *int32) { wire.Int(f, n) })
 	f.Rest(&s.rest)
 }
 

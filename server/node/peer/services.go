@@ -6,7 +6,7 @@ import (
 )
 
 // Service is the number of a service whose requests are of type Q and whose answers are of type A.
-// *Q and *A must implement Message.
+// *Q and *A must implement wire.Message.
 type Service[Q, A any] uint8
 
 // The services of a broker. The numbers are sent to other brokers, so they never change, and the

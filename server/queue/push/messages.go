@@ -119,103 +119,103 @@ var _ extension.Versioned = (*update)(nil)
 // working.
 func (*update) RequiredMetadata(uint64) uint64 { return 0 }
 
-// Fields implements peer.Message.
-func (u *update) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (u *update) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.ID(f, &u.Topic)
-	peer.Int(f, &u.Partition)
+	wire.ID(f, &u.Topic)
+	wire.Int(f, &u.Partition)
 	f.Str(&u.group)
 	u.incarnation.fields(f)
 	u.grant.fields(f)
-	peer.Int(f, &u.ask)
-	wire.Pointer((*wire.Fields)(f), &u.attach, func(a *attachment) {
-		peer.Int(f, &a.term)
-		a.Caller.Fields((*wire.Fields)(f))
+	wire.Int(f, &u.ask)
+	wire.Pointer(f, &u.attach, func(a *attachment) {
+		wire.Int(f, &a.term)
+		a.Caller.Fields(f)
 		f.Str(&a.Name)
-		peer.Int(f, &a.Priority)
-		(*wire.Fields)(f).Bits(&a.Successor, &a.closes)
+		wire.Int(f, &a.Priority)
+		f.Bits(&a.Successor, &a.closes)
 		lockFields(f, &a.holding.Held)
 		lockFields(f, &a.holding.Seen)
 	})
 }
 
-// Fields implements peer.Message.
-func (u *updated) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (u *updated) Fields(f *wire.Fields) {
 	f.Version(1)
 	peer.Error(f, &u.err)
-	peer.Fixed64(f, &u.lease)
+	wire.Fixed64(f, &u.lease)
 	lockFields(f, &u.lost)
 }
 
-// Fields implements peer.Message.
-func (a *acceptance) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (a *acceptance) Fields(f *wire.Fields) {
 	a.update.Fields(f)
 	lockFields(f, &a.locks)
 	f.Bool(&a.patient)
 }
 
-// Fields implements peer.Message.
-func (a *accepted) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (a *accepted) Fields(f *wire.Fields) {
 	f.Version(1)
 	peer.Error(f, &a.err)
-	peer.Int(f, &a.committed)
+	wire.Int(f, &a.committed)
 }
 
-// Fields implements peer.Message.
-func (p *parcel) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (p *parcel) Fields(f *wire.Fields) {
 	f.Version(1)
 	p.incarnation.fields(f)
 	f.Bool(&p.asked)
-	peer.Byte(f, &p.maxPriority)
-	peer.List(f, &p.acquired, 3, func(a *share.Acquisition) {
-		peer.Int(f, &a.First)
-		peer.Int(f, &a.Last)
-		peer.Int(f, &a.DeliveryCount)
+	wire.Byte(f, &p.maxPriority)
+	wire.List(f, &p.acquired, 3, func(a *share.Acquisition) {
+		wire.Int(f, &a.First)
+		wire.Int(f, &a.Last)
+		wire.Int(f, &a.DeliveryCount)
 	})
 	f.Rest(&p.batches)
 }
 
-// Fields implements peer.Message.
-func (r *receipt) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *receipt) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Bool(&r.stale)
-	peer.Int(f, &r.taken)
+	wire.Int(f, &r.taken)
 	r.grant.fields(f)
 	for _, offsets := range []*[]int64{&r.refused, &r.gaps, &r.unreadable} {
-		peer.List(f, offsets, 1, func(offset *int64) { peer.Int(f, offset) })
+		wire.List(f, offsets, 1, func(offset *int64) { wire.Int(f, offset) })
 	}
 }
 
-// Fields implements peer.Message.
-func (r *renewal) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *renewal) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Int(f, &r.process.node)
-	peer.Fixed64(f, &r.process.run)
-	peer.Fixed64(f, &r.lease)
-	peer.Uint(f, &r.notices)
+	wire.Int(f, &r.process.node)
+	wire.Fixed64(f, &r.process.run)
+	wire.Fixed64(f, &r.lease)
+	wire.Uint(f, &r.notices)
 }
 
-// Fields implements peer.Message.
-func (r *renewed) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *renewed) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.Fixed64(f, &r.lease)
-	peer.Uint(f, &r.notices)
-	peer.List(f, &r.dropped, 2, func(i *incarnation) { i.fields(f) })
+	wire.Fixed64(f, &r.lease)
+	wire.Uint(f, &r.notices)
+	wire.List(f, &r.dropped, 2, func(i *incarnation) { i.fields(f) })
 }
 
-func (i *incarnation) fields(f *peer.Fields) {
+func (i *incarnation) fields(f *wire.Fields) {
 	f.Str(&i.member)
-	peer.Uint(f, &i.epoch)
+	wire.Uint(f, &i.epoch)
 }
 
-func (g *grant) fields(f *peer.Fields) {
-	peer.Uint(f, &g.number)
-	peer.Int(f, &g.limit)
+func (g *grant) fields(f *wire.Fields) {
+	wire.Uint(f, &g.number)
+	wire.Int(f, &g.limit)
 }
 
-func lockFields(f *peer.Fields, locks *[]Lock) {
-	peer.List(f, locks, 2, func(l *Lock) {
-		peer.Int(f, &l.Offset)
-		peer.Int(f, &l.DeliveryCount)
+func lockFields(f *wire.Fields, locks *[]Lock) {
+	wire.List(f, locks, 2, func(l *Lock) {
+		wire.Int(f, &l.Offset)
+		wire.Int(f, &l.DeliveryCount)
 	})
 }

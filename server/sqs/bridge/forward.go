@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"balsa/internal/httpserver"
+	"balsa/internal/wire"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/kafka/gateway"
@@ -39,13 +40,13 @@ type sqsRequest struct {
 	NeedsLogin bool `json:",omitempty"`
 }
 
-// Fields implements peer.Message.
-func (r *sqsRequest) Fields(f *peer.Fields) { f.JSON(r) }
+// Fields implements wire.Message.
+func (r *sqsRequest) Fields(f *wire.Fields) { f.JSON(r) }
 
 type sqsResponse struct{ httpserver.Recording }
 
-// Fields implements peer.Message.
-func (r *sqsResponse) Fields(f *peer.Fields) { f.JSON(r) }
+// Fields implements wire.Message.
+func (r *sqsResponse) Fields(f *wire.Fields) { f.JSON(r) }
 
 // Forward implements sqs.Config.Forward. anonymous is access.AnonymousListeners.AdmitsRequest.
 func Forward(

@@ -48,36 +48,36 @@ type group struct {
 // answers has the order of the questions.
 type answers []answer
 
-// Fields implements peer.Message.
-func (r *request) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (r *request) Fields(f *wire.Fields) {
 	f.Version(1)
 	f.Bool(&r.use)
 	f.Bool(&r.confirm)
-	peer.List(f, &r.questions, 19, func(q *question) {
-		peer.ID(f, &q.Topic)
-		peer.Int(f, &q.Partition)
+	wire.List(f, &r.questions, 19, func(q *question) {
+		wire.ID(f, &q.Topic)
+		wire.Int(f, &q.Partition)
 		f.Str(&q.group)
 		f.Bool(&q.orOthers)
 	})
 }
 
-// Fields implements peer.Message.
-func (all *answers) Fields(f *peer.Fields) {
+// Fields implements wire.Message.
+func (all *answers) Fields(f *wire.Fields) {
 	f.Version(1)
-	peer.List(f, (*[]answer)(all), 6, func(a *answer) {
+	wire.List(f, (*[]answer)(all), 6, func(a *answer) {
 		f.Bool(&a.known)
-		peer.Int(f, &a.stored)
-		a.published.Fields((*wire.Fields)(f))
-		peer.Int(f, &a.idle.All)
-		peer.Int(f, &a.idle.Pollers)
-		peer.List(f, &a.groups, 17, func(g *group) {
+		wire.Int(f, &a.stored)
+		a.published.Fields(f)
+		wire.Int(f, &a.idle.All)
+		wire.Int(f, &a.idle.Pollers)
+		wire.List(f, &a.groups, 17, func(g *group) {
 			f.Str(&g.name)
 			l := &g.length
 			for _, n := range []*int64{&l.Ready, &l.InFlight, &l.Delayed, &l.DeadLettering} {
-				peer.Int(f, n)
+				wire.Int(f, n)
 			}
 			for k := range g.counts {
-				g.counts[k].Fields((*wire.Fields)(f))
+				g.counts[k].Fields(f)
 			}
 		})
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/wire"
 	"balsa/protocol/rules/routing"
 	"balsa/server/metadata"
 	"balsa/server/node/peer"
@@ -86,7 +87,7 @@ func FuzzMessages(f *testing.F) {
 	f.Add(peer.Encode(&request{questions: []question{{group: "q", orOthers: true}}, use: true}))
 	f.Add(peer.Encode(&answers{{known: true, stored: 3, groups: []group{{name: "q"}}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		for _, pair := range [][2]peer.Message{{new(request), new(request)}, {new(answers), new(answers)}} {
+		for _, pair := range [][2]wire.Message{{new(request), new(request)}, {new(answers), new(answers)}} {
 			if peer.Decode(b, pair[0]) != nil {
 				continue
 			}

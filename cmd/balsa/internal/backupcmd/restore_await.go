@@ -14,6 +14,7 @@ import (
 	"balsa/internal/timers"
 	"balsa/protocol"
 	"balsa/protocol/client/operator"
+	"balsa/protocol/tagged"
 	"balsa/server/archive/health"
 )
 
@@ -36,7 +37,7 @@ func (r *topicRestore) report(ctx context.Context, node int32) nodeReport {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(protocol.TagWantHealth, nil)
+	req.UnknownTags.Set(tagged.WantHealth, nil)
 	resp, err := req.RequestWith(ctx, r.operated.Broker(node))
 	if err != nil {
 		return nodeReport{err: err}

@@ -22,6 +22,7 @@ import (
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/nodestate"
+	"balsa/protocol/tagged"
 )
 
 // examination is what a client sees of a cluster.
@@ -263,8 +264,8 @@ func (c *checkup) ask(ctx context.Context, broker *kgo.Broker) {
 	}
 	request := kmsg.NewPtrDescribeLogDirsRequest()
 	request.Topics = []kmsg.DescribeLogDirsRequestTopic{}
-	request.UnknownTags.Set(protocol.TagWantHealth, nil)
-	request.UnknownTags.Set(protocol.TagWantOwnerProblems, nil)
+	request.UnknownTags.Set(tagged.WantHealth, nil)
+	request.UnknownTags.Set(tagged.WantOwnerProblems, nil)
 	sent := time.Now()
 	answer, err := request.RequestWith(ctx, broker)
 	if err != nil {

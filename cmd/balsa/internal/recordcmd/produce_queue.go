@@ -21,13 +21,13 @@ import (
 func kindOf(ctx context.Context, client *kgo.Client, topic string) (isQueue, isMirror bool) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-	req.UnknownTags.Set(protocol.TagWantIsQueue, nil)
+	req.UnknownTags.Set(tagged.WantIsQueue, nil)
 	req.UnknownTags.Set(tagged.Mirror, nil)
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil || len(resp.Topics) != 1 {
 		return false, false
 	}
-	n, _ := protocol.CountTag(&resp.Topics[0].UnknownTags, protocol.TagIsQueue)
+	n, _ := protocol.CountTag(&resp.Topics[0].UnknownTags, tagged.IsQueue)
 	mirror := mirroring.TopicOf(&resp.Topics[0].UnknownTags)
 	return n == 1, mirror != nil && mirror.Promoted == 0
 }

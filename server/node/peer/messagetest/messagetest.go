@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"testing"
 
+	"balsa/internal/wire"
 	"balsa/server/node/peer"
 )
 
@@ -15,12 +16,12 @@ import (
 type Example struct {
 	Name    string
 	Hex     string
-	Message peer.Message
+	Message wire.Message
 }
 
 // empty returns a new message of the example's type.
-func (e Example) empty() peer.Message {
-	return reflect.New(reflect.TypeOf(e.Message).Elem()).Interface().(peer.Message)
+func (e Example) empty() wire.Message {
+	return reflect.New(reflect.TypeOf(e.Message).Elem()).Interface().(wire.Message)
 }
 
 // Golden checks that each message is written as its bytes, and read from them.
@@ -39,7 +40,7 @@ func Golden(t *testing.T, examples []Example) {
 }
 
 // Garbage checks that each message refuses its payloads, which are hexadecimal.
-func Garbage(t *testing.T, payloads map[peer.Message][]string) {
+func Garbage(t *testing.T, payloads map[wire.Message][]string) {
 	t.Helper()
 	for message, all := range payloads {
 		for _, payload := range all {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/tagged"
 	"balsa/test/internal/history"
 	"balsa/test/sim/internal/plan"
 )
@@ -67,7 +68,7 @@ func (c *Client) AskArchive(node int32) (report ArchiveReport, err error) {
 	ctx, cancel := context.WithTimeout(c.Ctx, time.Second)
 	defer cancel()
 	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	req.UnknownTags.Set(protocol.TagWantHealth, nil)
+	req.UnknownTags.Set(tagged.WantHealth, nil)
 	resp, err := req.RequestWith(ctx, c.Kafka().Broker(int(node)))
 	if err != nil {
 		return report, err
