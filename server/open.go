@@ -162,7 +162,7 @@ func (s *Server) openReplicas() (err error) {
 		Latest:            s.machine.Image,
 		Stale:             s.mayNotDelete,
 		Bounds:            s.bounds,
-		Archive:           s.archive.Cache(),
+		Archive:           s.archive.Reader(),
 		Restore:           s.archive.RestoreTopic,
 		Now:               time.Now,
 		ClockAgreed:       s.nodes.ClockAgreed,

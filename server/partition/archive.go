@@ -13,7 +13,6 @@ import (
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft"
-	"balsa/server/archive/cache"
 	"balsa/server/metadata"
 	"balsa/server/partition/catalog"
 	"balsa/server/partition/replica"
@@ -44,19 +43,23 @@ func (m *machine) changeCatalog(e raft.Entry) {
 	m.p.allowTrim()
 }
 
-func (p *Partition) inArchive() cache.Partition {
-	return cache.Partition{Name: p.name(), Folder: catalog.FolderOf(p.ID.Topic, p.ID.Partition), Catalog: p.archived()}
+func (p *Partition) inArchive() replica.Partition {
+	return replica.Partition{
+		Name: p.name(), Folder: catalog.FolderOf(p.ID.Topic, p.ID.Partition), Catalog: p.archived(),
+	}
 }
 
 func (p *Partition) name() string { return p.Topic + "-" + strconv.Itoa(int(p.ID.Partition)) }
 
 // readArchive is read for an offset before the local log.
 func (p *Partition) readArchive(from, limit log.Offset, maxBytes int, minOne, committed bool) (log.Slice, []log.AbortedTxn, error) {
-	if p.cache == nil {
+	if p.archive == nil {
 		return log.Slice{}, nil, errNoArchive
 	}
-	r := cache.Request{Partition: p.inArchive(), From: from, Limit: limit, MaxBytes: maxBytes, MinOne: minOne, Loaded: p.wakeAll}
-	got, err := p.cache.Read(&r)
+	r := replica.Request{
+		Partition: p.inArchive(), From: from, Limit: limit, MaxBytes: maxBytes, MinOne: minOne, Loaded: p.wakeAll,
+	}
+	got, err := p.archive.Read(r)
 	if got.Beyond {
 		return p.readLocal(max(from, r.Catalog.End()), limit, maxBytes, minOne, committed)
 	}

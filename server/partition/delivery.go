@@ -16,8 +16,8 @@ import (
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
-	"balsa/server/archive/cache"
 	"balsa/server/metadata"
+	"balsa/server/partition/replica"
 	"balsa/server/queue/delivery"
 	"balsa/server/queue/share"
 )
@@ -102,7 +102,7 @@ func (l deliveryLog) ReadableEnd(committed bool) log.Offset {
 
 func (l deliveryLog) Read(from, to log.Offset, maxBytes int, committed bool) (log.Slice, []log.AbortedTxn, error) {
 	s, aborted, err := l.p.read(from, to, maxBytes, true, committed)
-	if errors.Is(err, cache.ErrLoading) {
+	if errors.Is(err, replica.ErrLoading) {
 		err = delivery.ErrLoading
 	}
 	return s, aborted, err

@@ -8,7 +8,7 @@ import (
 
 	"balsa/log"
 	"balsa/raft"
-	"balsa/server/archive/cache"
+	"balsa/server/partition/replica"
 )
 
 // FetchArgs is a request to read one partition.
@@ -80,7 +80,7 @@ func (p *Partition) Fetch(a FetchArgs) (Fetched, error) {
 		return f, nil
 	}
 	f.Slice, f.Aborted, err = p.read(a.Offset, limit, a.MaxBytes, a.MinOne, a.ReadCommitted)
-	if f.Loading = errors.Is(err, cache.ErrLoading); f.Loading {
+	if f.Loading = errors.Is(err, replica.ErrLoading); f.Loading {
 		return f, nil
 	}
 	if err == nil && a.Verified {
@@ -106,7 +106,7 @@ func intactCopy(s log.Slice) (log.Slice, error) {
 
 // read reads batches between two offsets. With committed it also returns the aborted transactions
 // among them. It does not wait for the archive. Errors: OFFSET_OUT_OF_RANGE, and
-// KAFKA_STORAGE_ERROR, which may wrap cache.ErrLoading.
+// KAFKA_STORAGE_ERROR, which may wrap replica.ErrLoading.
 func (p *Partition) read(from, limit log.Offset, maxBytes int, minOne, committed bool) (s log.Slice, aborted []log.AbortedTxn, err error) {
 	s, aborted, err = p.readLocal(from, limit, maxBytes, minOne, committed)
 	if errors.Is(err, log.ErrOffsetOutOfRange) && p.logStartOffset() <= from && from < p.archived().End() {

@@ -25,7 +25,6 @@ import (
 	"balsa/log/vfs"
 	"balsa/protocol/rules/bounds"
 	"balsa/raft"
-	"balsa/server/archive/cache"
 	"balsa/server/metadata"
 	"balsa/server/metadata/owner"
 	"balsa/server/node/peer"
@@ -85,7 +84,7 @@ type ManagerConfig struct {
 	// Bounds has the limits on the memory of partitions, and learns of refusals.
 	Bounds *bounds.Guard
 	// Archive reads archived segments. Nil: this node has no archive.
-	Archive *cache.Cache
+	Archive replica.Archive
 	// Restore is called before a new replica of a topic with a metadata.RestoreOrder is opened, if
 	// this node founds its group. It returns nil when the replica's log is in dir, and ErrRestoring
 	// until then. It must not wait. Nil: this node has no archive.

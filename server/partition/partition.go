@@ -14,7 +14,6 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/archive/cache"
 	"balsa/server/metadata"
 	"balsa/server/partition/catalog"
 	"balsa/server/partition/replica"
@@ -55,7 +54,7 @@ type Partition struct {
 	logStart atomic.Int64
 	changes  *atomic.Uint64                  // see Changes
 	catalog  atomic.Pointer[catalog.Catalog] // the archived segments; see archived
-	cache    *cache.Cache                    // reads them; nil: this node has no archive
+	archive  replica.Archive                 // reads them; nil: this node has no archive
 	bell     *replica.Bell                   // tells the archive of changes
 	eviction eviction
 	waiters  waiters

@@ -138,7 +138,7 @@ func (m *Manager) newPartition(r *localReplica, t *metadata.Topic, config metada
 		mayDelete: m.MayDelete, correctTime: m.CorrectTime,
 		plog: r.plog, verifying: map[int64]*Verification{}, slots: m.slots, accounts: m.openAccounts(t.Name),
 		decisionApplied: m.cleaner.decisionApplied, reclaimDue: m.cleaner.reclaimDue,
-		logger: m.Logger, resolver: m.Resolver, changes: new(atomic.Uint64), cache: m.Archive,
+		logger: m.Logger, resolver: m.Resolver, changes: new(atomic.Uint64), archive: m.Archive,
 		bell: r.bell, warnings: &m.warnings, image: func() *metadata.Image { return m.imageFor(r.id.Topic) },
 	}
 	p.isRegistryLog = registering.IsLog(t.Name, t.Configs)

@@ -141,7 +141,15 @@ func Open(c Config) (*Archiver, error) {
 	return a, nil
 }
 
-// Cache returns the reader of archived segments.
+// Reader returns the reader of archived segments, or a nil interface if the node has no archive.
+func (a *Archiver) Reader() replica.Archive {
+	if a == nil {
+		return nil
+	}
+	return a.cache
+}
+
+// Cache returns the cache of archived segments, or nil if the node has no archive.
 func (a *Archiver) Cache() *cache.Cache {
 	if a == nil {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"balsa/protocol/rules/archiving"
 	"balsa/server/archive/backup"
 	"balsa/server/archive/lease"
 	"balsa/server/archive/tier"
@@ -12,8 +13,8 @@ import (
 )
 
 // promotion returns the last promotion that an operator has ordered; zero if there is none.
-func (a *Archiver) promotion() lease.Promote {
-	p, _ := lease.ParsePromote(a.Resolver.BrokerValue(a.Machine.Image(), lease.PromoteConfig))
+func (a *Archiver) promotion() archiving.Promote {
+	p, _ := archiving.ParsePromote(a.Resolver.BrokerValue(a.Machine.Image(), archiving.PromoteConfig))
 	return p
 }
 
@@ -23,7 +24,7 @@ func (a *Archiver) freezes() lease.Freezes {
 	if len(running) == 0 {
 		return nil
 	}
-	confirmed, _ := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), lease.ConfirmConfig), 10, 64)
+	confirmed, _ := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), archiving.ConfirmConfig), 10, 64)
 	return running.After(confirmed)
 }
 
@@ -40,7 +41,7 @@ func (a *Archiver) awaitRecovery(ctx context.Context, claimed lease.Claim) {
 }
 
 // promote begins a timeline, and returns the claim after that.
-func (a *Archiver) promote(ctx context.Context, claimed lease.Claim, ordered lease.Promote) (lease.Claim, error) {
+func (a *Archiver) promote(ctx context.Context, claimed lease.Claim, ordered archiving.Promote) (lease.Claim, error) {
 	leases, _, err := lease.ReadAll(ctx, a.store)
 	if err != nil {
 		return claimed, err
@@ -77,7 +78,7 @@ func (a *Archiver) promote(ctx context.Context, claimed lease.Claim, ordered lea
 // orderedSnapshots returns the time up to which an operator has asked for new snapshots. An order
 // from a clock that is ahead waits for its time.
 func (a *Archiver) orderedSnapshots() int64 {
-	upTo, err := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), lease.SnapshotConfig), 10, 64)
+	upTo, err := strconv.ParseInt(a.Resolver.BrokerValue(a.Machine.Image(), archiving.SnapshotConfig), 10, 64)
 	if err != nil || upTo > time.Now().UnixMilli() {
 		return 0
 	}

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/protocol/rules/archiving"
 	"balsa/protocol/rules/recoveryplan"
 	"balsa/protocol/rules/schedule"
 	"balsa/raft"
 	"balsa/server/archive/backup"
-	"balsa/server/archive/lease"
 	"balsa/server/metadata"
 	"balsa/server/metadata/owner"
 )
@@ -32,9 +32,9 @@ func restoredImage(
 	image.Brokers, image.Unregistered = empty.Brokers, empty.Unregistered
 	image.Topics, image.TopicsByName, image.BrokerConfigs = empty.Topics, empty.TopicsByName, empty.BrokerConfigs
 	defaults := maps.Clone(old.BrokerConfigs[raft.NoNode])
-	delete(defaults, lease.PromoteConfig) // the orders were about the old archive
-	delete(defaults, lease.ConfirmConfig)
-	delete(defaults, lease.SnapshotConfig)
+	delete(defaults, archiving.PromoteConfig) // the orders were about the old archive
+	delete(defaults, archiving.ConfirmConfig)
+	delete(defaults, archiving.SnapshotConfig)
 	if len(defaults) > 0 {
 		image.BrokerConfigs[raft.NoNode] = defaults // the configs of single brokers belong to the old machines
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"balsa/server/archive/object"
+	"balsa/server/partition/replica"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 //
 // The cache does not know its readers. So each item carries the window of the reader that will
 // reach it.
-func (c *Cache) loadAhead(r *Request, at cursor) {
+func (c *Cache) loadAhead(r *replica.Request, at cursor) {
 	window := at.ahead
 	grown := min(2*window, maxAhead)
 	count := max(1, min(window/requestsAhead, int(c.chunks.limit/2/requestsAhead/object.ChunkBytes)))

@@ -14,6 +14,7 @@ import (
 
 	"balsa/log"
 	"balsa/server/partition/catalog"
+	"balsa/server/partition/replica"
 	"balsa/server/platform/store"
 )
 
@@ -54,8 +55,11 @@ type consumer struct {
 // replay reads the records between two offsets, and returns its time in round trips.
 func (f *fixture) replay(c consumer, from, to log.Offset) (trips int) {
 	began, loaded := time.Now(), make(chan struct{}, 1)
-	r := Request{
-		Partition: Partition{Folder: catalog.Folder(fmt.Sprint(c.partition)), Catalog: f.catalog}, From: from, Limit: to, MaxBytes: 1 << 20, MinOne: true,
+	r := replica.Request{
+		Partition: replica.Partition{
+			Folder: catalog.Folder(fmt.Sprint(c.partition)), Catalog: f.catalog,
+		},
+		From: from, Limit: to, MaxBytes: 1 << 20, MinOne: true,
 		Loaded: func() {
 			select {
 			case loaded <- struct{}{}:
@@ -67,8 +71,8 @@ func (f *fixture) replay(c consumer, from, to log.Offset) (trips int) {
 		r.MaxBytes = c.maxBytes
 	}
 	for r.From < to {
-		got, err := f.cache.Read(&r)
-		if errors.Is(err, ErrLoading) {
+		got, err := f.cache.Read(r)
+		if errors.Is(err, replica.ErrLoading) {
 			<-loaded
 			continue
 		}

@@ -21,9 +21,6 @@ import (
 	"balsa/server/platform/store"
 )
 
-// ErrLoading means that the records are on their way from the store. Request.Loaded will be called.
-var ErrLoading = errors.New("the records are being read from the archive")
-
 // Config configures a Cache. All fields but Budget are required.
 type Config struct {
 	Store  store.Store

@@ -16,6 +16,7 @@ import (
 	"balsa/server/archive/health"
 	"balsa/server/archive/object"
 	"balsa/server/partition/catalog"
+	"balsa/server/partition/replica"
 	"balsa/server/platform/store"
 	"balsa/server/platform/store/storetest"
 )
@@ -74,11 +75,13 @@ func runWith(t *testing.T, segments, chunksEach int, cacheBytes int64, test func
 func (f *fixture) read(from log.Offset) (s log.Slice, waits int, err error) {
 	loaded := make(chan struct{}, 10)
 	for ; ; waits++ {
-		got, err := f.cache.Read(&Request{
-			Partition: Partition{Folder: "f", Catalog: f.catalog}, From: from, Limit: 1 << 40, MaxBytes: 1, MinOne: true,
-			Loaded: func() { loaded <- struct{}{} },
+		got, err := f.cache.Read(replica.Request{
+			Partition: replica.Partition{
+				Folder: "f", Catalog: f.catalog,
+			},
+			From: from, Limit: 1 << 40, MaxBytes: 1, MinOne: true, Loaded: func() { loaded <- struct{}{} },
 		})
-		if !errors.Is(err, ErrLoading) {
+		if !errors.Is(err, replica.ErrLoading) {
 			synctest.Wait()
 			return got.Slice, waits, err
 		}
@@ -136,7 +139,10 @@ func TestALongReplayLoadsSeveralChunksWithEachRequest(t *testing.T) {
 func TestADamagedChunkDoesNotHideTheOthersOfItsRequest(t *testing.T) {
 	const damaged = 5*8 + 3
 	run(t, 6, 128<<20, func(f *fixture) {
-		f.store.Damage(f.cache.stored(&Partition{Folder: "f"}, &f.catalog.From(damaged)[0]).Path(), 3*batchBytes+batchBytes/2)
+		f.store.Damage(
+			f.cache.stored(&replica.Partition{Folder: "f"}, &f.catalog.From(damaged)[0]).Path(),
+			3*batchBytes+batchBytes/2,
+		)
 		for o := range log.Offset(damaged) {
 			f.skim(o)
 		}
@@ -222,8 +228,8 @@ func TestAnEarlierLoadDoesNotEndTheProblemOfTheNext(t *testing.T) {
 	run(t, 1, 8<<20, func(f *fixture) {
 		f.fs.Inject(vfs.Fail(vfs.OpWrite).Nth(1))
 		resume := make(chan struct{})
-		_, _ = f.cache.Read(&Request{
-			Partition: Partition{Folder: "f", Catalog: f.catalog},
+		_, _ = f.cache.Read(replica.Request{
+			Partition: replica.Partition{Folder: "f", Catalog: f.catalog},
 			Loaded:    func() { <-resume }, // holds up the goroutine that has loaded the table
 		})
 		synctest.Wait()

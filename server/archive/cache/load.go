@@ -8,6 +8,7 @@ import (
 
 	"balsa/server/archive/health"
 	"balsa/server/partition/catalog"
+	"balsa/server/partition/replica"
 )
 
 // want describes an item, and how to load it if it is missing.
@@ -32,7 +33,7 @@ func (c *Cache) get(w *want, notify func()) (*item, error) {
 	if it == nil {
 		if it = c.start(w, now); it == nil {
 			c.notifyLater(w.items[0].key.folder, notify)
-			return nil, ErrLoading
+			return nil, replica.ErrLoading
 		}
 	}
 	if !it.loaded.IsZero() {
@@ -41,7 +42,7 @@ func (c *Cache) get(w *want, notify func()) (*item, error) {
 	if notify != nil {
 		it.notify = notify
 	}
-	return nil, ErrLoading
+	return nil, replica.ErrLoading
 }
 
 // notifyLater makes the readers of a partition try again after busyPause. All share one timer,

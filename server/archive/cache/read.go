@@ -7,34 +7,8 @@ import (
 	"balsa/log"
 	"balsa/server/archive/object"
 	"balsa/server/partition/catalog"
+	"balsa/server/partition/replica"
 )
-
-// Partition is the archive of one partition.
-type Partition struct {
-	Name    string // such as orders-3
-	Folder  catalog.Folder
-	Catalog *catalog.Catalog
-}
-
-// Request is a read. Its fields are those of log.Log.Read.
-type Request struct {
-	Partition
-	From, Limit log.Offset
-	MaxBytes    int
-	MinOne      bool
-	// Loaded is called after ErrLoading, when the read should be tried again. It must not block. Of
-	// the reads of one partition that wait for the same chunk, only the last is told.
-	Loaded func()
-}
-
-// Result has the batches of a read. The caller releases Slice.
-type Result struct {
-	Slice   log.Slice
-	Aborted []log.AbortedTxn // that may have records in Slice
-	// Beyond is set if the archive has no record from the offset on: compaction had removed the
-	// last ones.
-	Beyond bool
-}
 
 // cursor is a chunk in a partition's archive.
 type cursor struct {
@@ -44,23 +18,22 @@ type cursor struct {
 	ahead    int // the reader's window: how many chunks are loaded ahead of it
 }
 
-// Read returns the data batches from an offset on that the cache has, within one segment. If it has
-// none, the error is ErrLoading, or that of the last attempt to load them.
-func (c *Cache) Read(r *Request) (Result, error) {
-	first, items, err := c.pin(r)
+// Read implements replica.Archive.
+func (c *Cache) Read(r replica.Request) (replica.Result, error) {
+	first, items, err := c.pin(&r)
 	if err != nil || len(items) == 0 {
-		return Result{Beyond: err == nil}, err
+		return replica.Result{Beyond: err == nil}, err
 	}
-	slice, err := c.slice(r, items)
+	slice, err := c.slice(&r, items)
 	if err != nil || slice.Bytes == 0 {
-		return Result{Slice: slice}, err
+		return replica.Result{Slice: slice}, err
 	}
-	return Result{Slice: slice, Aborted: first.AbortedIn(r.From, slice.NextOffset)}, nil
+	return replica.Result{Slice: slice, Aborted: first.AbortedIn(r.From, slice.NextOffset)}, nil
 }
 
 // pin returns the loaded chunks for a request, and the table of their segment. It counts the caller
 // among their readers, and loads ahead.
-func (c *Cache) pin(r *Request) (*object.SegmentTable, []*item, error) {
+func (c *Cache) pin(r *replica.Request) (*object.SegmentTable, []*item, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	at := cursor{segments: r.Catalog.From(r.From), ahead: 1}
@@ -103,7 +76,7 @@ func (c *Cache) take(chunk *item, at *cursor) {
 
 // advance makes at a chunk that exists, which may be in a later segment. It returns false at the
 // end of the archive, and if the segment's table is not loaded. The caller holds c.mu.
-func (c *Cache) advance(r *Request, at *cursor, notify func()) (bool, error) {
+func (c *Cache) advance(r *replica.Request, at *cursor, notify func()) (bool, error) {
 	for at.table == nil || at.chunk >= len(at.table.Chunks) {
 		if at.table != nil {
 			at.segments, at.table = at.segments[1:], nil
@@ -129,11 +102,11 @@ func (at *cursor) key(folder catalog.Folder) key {
 	return key{folder, at.segments[0].Object, at.chunk}
 }
 
-func (c *Cache) stored(p *Partition, s *catalog.Segment) object.Stored {
+func (c *Cache) stored(p *replica.Partition, s *catalog.Segment) object.Stored {
 	return object.Stored{Store: c.config.Store, Folder: p.Folder, Segment: s}
 }
 
-func (c *Cache) wantTable(p *Partition, s *catalog.Segment, ahead int) *want {
+func (c *Cache) wantTable(p *replica.Partition, s *catalog.Segment, ahead int) *want {
 	const overhead, growth = 512, 8 // a table takes more bytes in memory than in the store
 	stored := c.stored(p, s)
 	return &want{
@@ -151,7 +124,7 @@ func (c *Cache) wantTable(p *Partition, s *catalog.Segment, ahead int) *want {
 
 // wantChunks wants a chunk. Its request may load up to count chunks of the segment. The caller
 // holds c.mu.
-func (c *Cache) wantChunks(r *Request, at cursor, count, ahead int) *want {
+func (c *Cache) wantChunks(r *replica.Request, at cursor, count, ahead int) *want {
 	const leastFile = 64 << 10 // bounds the number of files
 	stored, chunks := c.stored(&r.Partition, &at.segments[0]), at.table.Chunks[at.chunk:]
 	items := make([]item, min(count, len(chunks)))
@@ -193,7 +166,7 @@ func (c *Cache) download(
 }
 
 // slice returns the ranges of pinned chunks that a request reads. Its release unpins them.
-func (c *Cache) slice(r *Request, items []*item) (log.Slice, error) {
+func (c *Cache) slice(r *replica.Request, items []*item) (log.Slice, error) {
 	var ranges []log.Range
 	var opened []*chunkFile
 	release := func() {

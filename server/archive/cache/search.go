@@ -8,18 +8,14 @@ import (
 	"balsa/log/batch"
 	"balsa/server/archive/object"
 	"balsa/server/partition/catalog"
+	"balsa/server/partition/replica"
 )
 
-// Search is a lookup by time among the archived records between two offsets. It waits for the
-// store, and usually reads one table and one chunk.
-type Search struct {
-	Partition
-	From, Limit log.Offset
-}
-
-// OffsetForTime returns the first record whose timestamp is at least ts.
-func (c *Cache) OffsetForTime(ctx context.Context, s *Search, ts int64) (found log.TimestampedOffset, ok bool, err error) {
-	segments := s.segments()
+// OffsetForTime implements replica.Archive.
+func (c *Cache) OffsetForTime(
+	ctx context.Context, s *replica.Search, ts int64,
+) (found log.TimestampedOffset, ok bool, err error) {
+	segments := segmentsOf(s)
 	for i := 0; i < len(segments) && !ok && err == nil; i++ {
 		err = c.records(ctx, s, &segments[i], func(newest int64) bool { return !ok && newest >= ts }, func(r log.TimestampedOffset) {
 			found, ok = r, true
@@ -28,11 +24,13 @@ func (c *Cache) OffsetForTime(ctx context.Context, s *Search, ts int64) (found l
 	return found, ok, err
 }
 
-// MaxTimestamp returns the first record with the largest timestamp, if that is at least ts.
-func (c *Cache) MaxTimestamp(ctx context.Context, s *Search, ts int64) (found log.TimestampedOffset, ok bool, err error) {
+// MaxTimestamp implements replica.Archive.
+func (c *Cache) MaxTimestamp(
+	ctx context.Context, s *replica.Search, ts int64,
+) (found log.TimestampedOffset, ok bool, err error) {
 	// A segment that the search has only a part of may have its newest record outside. The others
 	// give a lower bound, so that only the one with the newest record is read.
-	segments := s.segments()
+	segments := segmentsOf(s)
 	for i := range segments {
 		if segments[i].Base >= s.From && segments[i].Next <= s.Limit {
 			ts = max(ts, segments[i].MaxTimestamp)
@@ -47,7 +45,7 @@ func (c *Cache) MaxTimestamp(ctx context.Context, s *Search, ts int64) (found lo
 	return found, ok, err
 }
 
-func (s *Search) segments() []catalog.Segment {
+func segmentsOf(s *replica.Search) []catalog.Segment {
 	segments := s.Catalog.From(s.From)
 	for len(segments) > 0 && segments[len(segments)-1].Base >= s.Limit {
 		segments = segments[:len(segments)-1]
@@ -57,7 +55,10 @@ func (s *Search) segments() []catalog.Segment {
 
 // records passes the records of a segment whose timestamps are wanted to visit, in order. It skips
 // the segment, its chunks and their batches if their largest timestamp is not wanted.
-func (c *Cache) records(ctx context.Context, s *Search, segment *catalog.Segment, wanted func(int64) bool, visit func(log.TimestampedOffset)) error {
+func (c *Cache) records(
+	ctx context.Context, s *replica.Search, segment *catalog.Segment, wanted func(int64) bool,
+	visit func(log.TimestampedOffset),
+) error {
 	if !wanted(segment.MaxTimestamp) {
 		return nil
 	}
@@ -72,7 +73,7 @@ func (c *Cache) records(ctx context.Context, s *Search, segment *catalog.Segment
 				continue
 			}
 			err := stored.Read(ctx, table.Chunks[k:k+1], nil, func(_ *object.Chunk, entries object.Entries) error {
-				if err := s.scan(entries, wanted, visit); err != nil {
+				if err := scan(s, entries, wanted, visit); err != nil {
 					return fmt.Errorf("read %s: %w", stored.Path(), err)
 				}
 				return nil
@@ -86,7 +87,7 @@ func (c *Cache) records(ctx context.Context, s *Search, segment *catalog.Segment
 	})
 }
 
-func (s *Search) scan(entries object.Entries, wanted func(int64) bool, visit func(log.TimestampedOffset)) error {
+func scan(s *replica.Search, entries object.Entries, wanted func(int64) bool, visit func(log.TimestampedOffset)) error {
 	for h, b := range entries.All() {
 		if h.IsInternal() || !wanted(h.MaxTimestamp) {
 			continue

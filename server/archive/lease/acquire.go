@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"balsa/internal/timers"
+	"balsa/protocol/rules/archiving"
 	"balsa/server/platform/store"
 )
 
@@ -278,7 +279,8 @@ func (h *Holder) askPeers(
 	case h.copiedPeer != nil:
 		err = suspicion(fmt.Sprintf("node %d of its cluster is a copy of the past, so this node may be one too. "+
 			"If only that node was rolled back, let it join with an empty data directory", *h.copiedPeer))
-	case inherits && (Promote{ID: cluster.Promotion}).IsRecovery() && cluster.Promotion != h.claim.Promotion.ID:
+	case inherits && (archiving.Promote{ID: cluster.Promotion}).IsRecovery() &&
+		cluster.Promotion != h.claim.Promotion.ID:
 		err = suspicion("its cluster was recovered, and no node has a disk that knows its lease")
 	case inherits:
 		err = errors.New("this node has a new disk, and waits until another node has its lease")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"balsa/log/vfs"
+	"balsa/protocol/rules/archiving"
 	"balsa/server/platform"
 )
 
@@ -75,7 +76,7 @@ func (r *diskRecord) enter(c Claim) {
 	if c.Promotion.ID != "" {
 		r.Copy = ""
 	}
-	if p := (Promote{ID: c.Promotion.ID}); p.ID != "" && !p.IsRecovery() {
+	if p := (archiving.Promote{ID: c.Promotion.ID}); p.ID != "" && !p.IsRecovery() {
 		r.Freezes = nil
 	}
 }

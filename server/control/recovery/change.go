@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"balsa/log/batch"
+	"balsa/protocol/rules/archiving"
 	"balsa/protocol/rules/recoveryplan"
 	"balsa/raft"
-	"balsa/server/archive/lease"
 	"balsa/server/metadata"
 )
 
@@ -77,7 +77,7 @@ func (c *change) records(image *metadata.Image) []metadata.Record {
 	}
 	if order, needed := c.promotion(image); needed {
 		records = append(records, metadata.ConfigChanged{
-			Scope: metadata.ScopeBroker, Broker: raft.NoNode, Key: lease.PromoteConfig, Value: new(order.String()),
+			Scope: metadata.ScopeBroker, Broker: raft.NoNode, Key: archiving.PromoteConfig, Value: new(order.String()),
 		})
 	}
 	return records
@@ -93,9 +93,9 @@ func moveTo(p metadata.Partition, node raft.NodeID) metadata.Partition {
 }
 
 // promotion returns the order to begin a timeline, unless that of an earlier recovery is still due.
-func (c *change) promotion(image *metadata.Image) (_ lease.Promote, needed bool) {
+func (c *change) promotion(image *metadata.Image) (_ archiving.Promote, needed bool) {
 	timeline := max(c.Timeline, 1)
-	earlier, _ := lease.ParsePromote(image.BrokerConfigs[raft.NoNode][lease.PromoteConfig])
+	earlier, _ := archiving.ParsePromote(image.BrokerConfigs[raft.NoNode][archiving.PromoteConfig])
 	due := earlier.IsRecovery() && earlier.Timeline > timeline
-	return lease.AfterRecovery(timeline + 1), image.Feature(metadata.FeatureArchive) > 0 && !due
+	return archiving.AfterRecovery(timeline + 1), image.Feature(metadata.FeatureArchive) > 0 && !due
 }

@@ -11,6 +11,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/protocol"
 	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/archiving"
 	"balsa/server/archive/lease"
 )
 
@@ -56,8 +57,8 @@ func (c *promoteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Consent(ctx, std, action); err != nil {
 		return err
 	}
-	promotion := lease.Promote{Timeline: a.Timeline + 1, ID: rand.Text()}
-	if err := r.order(ctx, lease.PromoteConfig, promotion.String()); err != nil {
+	promotion := archiving.Promote{Timeline: a.Timeline + 1, ID: rand.Text()}
+	if err := r.order(ctx, archiving.PromoteConfig, promotion.String()); err != nil {
 		return err
 	}
 	a, ok, err := r.await(ctx, promoteWait, func(a *operator.Archive) bool {
@@ -85,7 +86,7 @@ func (c *promoteCmd) confirmOriginal(ctx context.Context, std *cli.Streams, r *r
 	if err := c.Consent(ctx, std, action); err != nil {
 		return err
 	}
-	if err := r.order(ctx, lease.ConfirmConfig, strconv.FormatInt(a.FrozenUntil.UnixMilli(), 10)); err != nil {
+	if err := r.order(ctx, archiving.ConfirmConfig, strconv.FormatInt(a.FrozenUntil.UnixMilli(), 10)); err != nil {
 		return err
 	}
 	a, ok, err := r.await(ctx, promoteWait, func(a *operator.Archive) bool { return a.FrozenUntil.IsZero() })

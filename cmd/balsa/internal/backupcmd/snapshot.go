@@ -9,8 +9,8 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/protocol/client/operator"
+	"balsa/protocol/rules/archiving"
 	"balsa/server/archive/backup"
-	"balsa/server/archive/lease"
 )
 
 type snapshotCmd struct {
@@ -40,7 +40,7 @@ func (c *snapshotCmd) Run(ctx context.Context, std *cli.Streams) error {
 			now = h.Now
 		}
 	}
-	if err := r.order(ctx, lease.SnapshotConfig, strconv.FormatInt(now.UnixMilli(), 10)); err != nil {
+	if err := r.order(ctx, archiving.SnapshotConfig, strconv.FormatInt(now.UnixMilli(), 10)); err != nil {
 		return err
 	}
 	// Within a period each node has learned of the order, and has dropped its earlier proof.

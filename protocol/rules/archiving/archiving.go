@@ -1,4 +1,7 @@
-package lease
+// Package archiving has the orders that an operator gives to the archive. They are cluster-wide
+// broker configs, so they are replicated, need the right to alter the cluster's configs, and reach
+// nodes that start later.
+package archiving
 
 import (
 	"crypto/rand"
@@ -6,10 +9,6 @@ import (
 	"strconv"
 	"strings"
 )
-
-// This file has the orders that an operator gives to the archive. They are cluster-wide broker
-// configs, so they are replicated, need the right to alter the cluster's configs, and reach nodes
-// that start later.
 
 // The names of the configs.
 const (
