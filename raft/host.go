@@ -84,7 +84,7 @@ type Host struct {
 	pool        bytepool.Pool
 	answers     sync.Pool // empty channels for answers of the library
 	events      leadershipEvents
-	throttle    rateLimiter
+	learners    *timers.Pacer // see ThrottleLearners
 	commits     histogram.Histogram
 	elections   elections
 	deferral    deferral
@@ -123,7 +123,7 @@ func NewHost(c HostConfig) (*Host, error) {
 		node: c.Node, logger: c.Logger, timing: c.Timing.withDefaults(), dial: c.Dial, stable: stable,
 		cluster: c.Cluster, space: c.Space, listener: c.Listener, budget: c.Budget, large: newLargePositions(),
 		groups: map[GroupID]*Group{}, awaited: map[GroupID]*awaitedGroup{}, linked: make(chan struct{}),
-		peers: map[NodeID]*peer{}, services: map[uint8]Service{},
+		peers: map[NodeID]*peer{}, services: map[uint8]Service{}, learners: timers.NewPacer(0),
 	}
 	h.used = c.Used || stable.hasTerms()
 	h.held.Store(c.Held)

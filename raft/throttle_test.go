@@ -3,26 +3,14 @@ package raft
 import (
 	"math"
 	"testing"
-	"time"
+
+	"balsa/internal/timers"
 )
 
-func TestThrottle(t *testing.T) {
-	h := &Host{}
-	now := time.Unix(1000, 0)
-	if d := h.throttle.reserve(now, 1<<40); d != 0 {
-		t.Errorf("without a bound: waits %v", d)
-	}
-	h.ThrottleLearners(1000)
-	for i, want := range []time.Duration{0, time.Second / 2, time.Second} {
-		if d := h.throttle.reserve(now, 500); d != want {
-			t.Errorf("half a second's bytes, the %d. time: waits %v, want %v", i+1, d, want)
-		}
-	}
-	if d := h.throttle.reserve(now.Add(time.Minute), 1); d != 0 {
-		t.Errorf("after a pause: waits %v", d)
-	}
-	if h.ThrottleLearners(math.MaxInt64); h.throttle.rate.Load() != 0 {
-		t.Error("Kafka's default is a bound")
+func TestKafkasDefaultRateIsNoLimit(t *testing.T) {
+	h := &Host{learners: timers.NewPacer(1000)}
+	if h.ThrottleLearners(math.MaxInt64); h.learners.Rate() != 0 {
+		t.Errorf("the rate is %v", h.learners.Rate())
 	}
 }
 

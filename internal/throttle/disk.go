@@ -2,7 +2,6 @@ package throttle
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,14 +26,14 @@ const (
 type Disk struct {
 	runsFull func() bool
 	created  time.Time
-	until    atomic.Int64 // the end of the contention, as the time since created
-
-	mu   sync.Mutex
-	paid time.Time // when the pauses for all steps so far are over
+	until    atomic.Int64  // the end of the contention, as the time since created
+	steps    *timers.Pacer // counts nanoseconds of work
 }
 
 // NewDisk returns a budget. runsFull reports whether the disk is running full, and must not block.
-func NewDisk(runsFull func() bool) *Disk { return &Disk{runsFull: runsFull, created: time.Now()} }
+func NewDisk(runsFull func() bool) *Disk {
+	return &Disk{runsFull: runsFull, created: time.Now(), steps: timers.NewPacer(float64(time.Second) / diskShare)}
+}
 
 // Foreground notes a write for which a client waits.
 func (d *Disk) Foreground() {
@@ -59,11 +58,7 @@ func (d *Disk) Yield(ctx context.Context, began time.Time) {
 		return
 	}
 	now := time.Now()
-	d.mu.Lock()
-	took := now.Sub(began)
-	owed := max(d.paid.Sub(now), -took) // by the steps of other work
-	pause := min(owed+diskShare*took, longestYield)
-	d.paid = now.Add(pause)
-	d.mu.Unlock()
-	timers.Sleep(ctx, pause)
+	_, end := d.steps.Take(int64(now.Sub(began)), began)
+	d.steps.Forgive(now.Add(longestYield))
+	timers.Sleep(ctx, min(end.Sub(now), longestYield))
 }

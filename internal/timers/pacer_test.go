@@ -12,12 +12,17 @@ func TestPacer(t *testing.T) {
 	p := NewPacer(1000)
 	now := time.Unix(100, 0)
 	for _, want := range []time.Duration{500 * time.Millisecond, time.Second} {
-		if got, _ := p.take(500, now); got != want {
-			t.Errorf("wait %v, want %v", got, want)
+		if _, end := p.Take(500, now); end.Sub(now) != want {
+			t.Errorf("wait %v, want %v", end.Sub(now), want)
 		}
 	}
-	if got, _ := p.take(100, now.Add(5*time.Second)); got != 100*time.Millisecond {
-		t.Errorf("after a rest: wait %v", got)
+	p.Forgive(now.Add(time.Millisecond))
+	if start, _ := p.Take(100, now); start.Sub(now) != time.Millisecond {
+		t.Errorf("after Forgive: starts after %v", start.Sub(now))
+	}
+	now = now.Add(5 * time.Second)
+	if start, end := p.Take(100, now); !start.Equal(now) || end.Sub(now) != 100*time.Millisecond || !p.Due().Equal(end) {
+		t.Errorf("after a rest: from %v to %v, due at %v", start, end, p.Due())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()

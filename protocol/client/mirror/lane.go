@@ -96,7 +96,7 @@ func (l *lane) step(ctx context.Context) time.Duration {
 	writes, bytes, asked := l.fetch(ctx)
 	l.confirmRules(ctx, writes)
 	l.startWrites(ctx, writes)
-	pause := l.pacer.charge(bytes, time.Now())
+	pause := l.charge(bytes, time.Now())
 	switch {
 	case asked == 0:
 		pause = pollInterval

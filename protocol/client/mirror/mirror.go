@@ -65,7 +65,7 @@ type Mirror struct {
 	Config
 
 	mode           mode
-	pacer          pacer
+	pacer          *timers.Pacer
 	bytes, records atomic.Int64  // copied by this Mirror
 	stale          chan struct{} // asks for a refresh
 
@@ -92,7 +92,7 @@ type Mirror struct {
 // New returns a Mirror. It does not close the clients.
 func New(c Config) *Mirror {
 	return &Mirror{
-		Config: c, pacer: pacer{rate: c.Rate}, stale: make(chan struct{}, 1),
+		Config: c, pacer: timers.NewPacer(float64(c.Rate)), stale: make(chan struct{}, 1),
 		lanes: map[int32]*lane{}, refused: map[setting]string{}, wasPromoted: map[string]bool{},
 		problems: map[string]*problem{}, told: map[string]bool{}, noted: map[string]bool{},
 	}

@@ -1,33 +1,17 @@
 package mirror
 
-import (
-	"sync"
-	"time"
-)
+import "time"
 
-// pacer holds the lanes of a Mirror to a rate. Safe for concurrent use.
-type pacer struct {
-	rate int64 // bytes per second; 0: no limit
-
-	mu   sync.Mutex // guards paid
-	paid time.Time  // when all bytes so far are within the rate
-}
-
-// burst is for how long a pacer saves up an unused rate. It covers the time that a fetch takes.
+// burst is for how long the lanes save up an unused rate. It covers the time that a fetch takes.
 const burst = 250 * time.Millisecond
 
 // charge counts fetched bytes, and returns how long the lane must wait.
-func (p *pacer) charge(bytes int, now time.Time) time.Duration {
-	if p.rate == 0 || bytes == 0 {
+func (m *Mirror) charge(bytes int, now time.Time) time.Duration {
+	if bytes == 0 {
 		return 0
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if earliest := now.Add(-burst); p.paid.Before(earliest) {
-		p.paid = earliest
-	}
-	p.paid = p.paid.Add(time.Duration(float64(bytes) / float64(p.rate) * float64(time.Second)))
-	return p.paid.Sub(now)
+	_, end := m.pacer.Take(int64(bytes), now.Add(-burst))
+	return max(0, end.Sub(now))
 }
 
 // The sizes of fetches, in bytes. A lane holds two fetches at a time.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
+	"balsa/internal/timers"
 	"balsa/protocol/rules/schemadef"
 )
 
@@ -26,12 +27,12 @@ const (
 	// gets to reach all nodes of the registry.
 	moment = 200 * time.Millisecond
 
-	// The keys or the values of a topic may cause missBurst failed loads, and then one in each
-	// missInterval. All topics together may cause missShares times as many. Otherwise binary
+	// The keys or the values of a topic may cause missBurst failed loads, and then missRate in a
+	// second. All topics together may cause missShares times as many. Otherwise binary
 	// records that only look as if they had a schema id would flood the registry.
-	missBurst    = 20
-	missInterval = time.Second
-	missShares   = 10
+	missBurst  = 20
+	missRate   = 1
+	missShares = 10
 )
 
 var (
@@ -78,16 +79,16 @@ type cache struct {
 	size    int
 	loads   map[query]*load
 	outage  answer // the last answer, if that was ErrUnavailable
-	// Token buckets for failed loads, each as the time at which it is full again.
-	misses    *simplelru.LRU[string, time.Time]
-	allMisses time.Time
+	// These count failed loads: of each scope that has had one, and of all.
+	misses    *simplelru.LRU[string, *timers.Pacer]
+	allMisses *timers.Pacer
 }
 
 func newCache() *cache {
-	c := &cache{idsLag: true, loads: map[query]*load{}}
+	c := &cache{idsLag: true, loads: map[query]*load{}, allMisses: timers.NewPacer(missShares * missRate)}
 	// NewLRU fails only for a size below 1.
 	c.answers, _ = simplelru.NewLRU(maxCached, func(_ query, a answer) { c.size -= a.size })
-	c.misses, _ = simplelru.NewLRU[string, time.Time](maxCached, nil)
+	c.misses, _ = simplelru.NewLRU[string, *timers.Pacer](maxCached, nil)
 	return c
 }
 
@@ -115,19 +116,22 @@ func (c *cache) start(q query, scope string, now time.Time, ask loader) (*load, 
 	if l := c.loads[q]; l != nil {
 		return l, nil
 	}
-	const burst = (missBurst - 1) * missInterval
-	full, _ := c.misses.Get(scope)
+	const burst = (missBurst - 1) * time.Second / missRate
+	var due time.Time
+	if misses, ok := c.misses.Get(scope); ok {
+		due = misses.Due()
+	}
 	switch {
 	case c.outage.err != nil && (now.Before(c.outage.expires) || len(c.loads) > 0):
 		return nil, c.outage.err
 	case len(c.loads) >= maxLoads:
 		return nil, errNoAnswerYet
-	case q.subject == "" && (full.Sub(now) > burst || c.allMisses.Sub(now) > burst):
+	case q.subject == "" && (due.Sub(now) > burst || c.allMisses.Due().Sub(now) > burst):
 		return nil, errManyMisses
 	}
 	l := &load{began: now, probe: c.outage.err != nil, done: make(chan struct{})}
 	c.loads[q] = l
-	mayBeNew := c.idsLag && q.subject == "" && now.Sub(full) > time.Minute
+	mayBeNew := c.idsLag && q.subject == "" && now.Sub(due) > time.Minute
 	go func() {
 		defer close(l.done)
 		ctx, cancel := context.WithTimeout(context.Background(), loadTimeout)
@@ -153,9 +157,13 @@ func (c *cache) finish(q query, scope string, a answer) {
 		return
 	case q.subject != "":
 	case a.err != nil:
-		full, _ := c.misses.Get(scope)
-		c.misses.Add(scope, now.Add(max(0, full.Sub(now))+missInterval))
-		c.allMisses = now.Add(max(0, c.allMisses.Sub(now)) + missInterval/missShares)
+		misses, ok := c.misses.Get(scope)
+		if !ok {
+			misses = timers.NewPacer(missRate)
+			c.misses.Add(scope, misses)
+		}
+		misses.Take(1, now)
+		c.allMisses.Take(1, now)
 		if errors.Is(a.err, schemadef.ErrUnusable) {
 			a.expires = now.Add(unusableLifetime)
 		} else if old, ok := c.answers.Peek(q); ok && old.err == nil && !errors.Is(a.err, errNotFound) {
