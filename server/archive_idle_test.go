@@ -22,7 +22,7 @@ func TestAnIdleNodeMakesFewRequestsOfItsArchive(t *testing.T) {
 		memory := storetest.New()
 		s := newInBubble(t, t.TempDir(), slog.New(slog.DiscardHandler), func(c *config.Config, p *platform.Platform) {
 			c.ArchiveLocation, c.Backup, c.ArchiveAfter = "s3://bucket/a", true, time.Second
-			p.Archive = func(string) store.Store { return memory }
+			p.Archive = func(string) store.Backend { return memory }
 		})
 		s.StartWith(Initial{Queues: []queue.Spec{{Name: "jobs"}}, Topics: []Topic{{Name: "t", Partitions: 8}}})
 		ctx, cancel := context.WithCancel(t.Context())

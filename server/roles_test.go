@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -80,6 +81,9 @@ func (r roles) sqs(user, action, body string) string {
 	handler := sqs.New(sqs.Config{
 		Queues: func(access.Caller) sqs.Queues { return queue.NewPool(r.queues(user)) },
 		Topic:  r.server.newSQSBridge().Topic,
+		Length: func(ctx context.Context, _ access.Caller, name string) (ready, inFlight, delayed int64, _ error) {
+			return r.server.newSQSBridge().Length(ctx, r.caller(user), name)
+		},
 		Limits: sqs.DefaultLimits(), Logger: slog.New(slog.DiscardHandler), Now: time.Now,
 	})
 	defer handler.Stop(r.Context())

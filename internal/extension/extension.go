@@ -7,7 +7,6 @@
 package extension
 
 import (
-	"context"
 	"log/slog"
 )
 
@@ -44,17 +43,4 @@ type Versioned interface {
 // Leveled is a slog.Handler whose level can change; see server.LeveledHandler.
 type Leveled interface {
 	LogLevel() *slog.LevelVar
-}
-
-// ShareReporter is a coordinator.ShareStates that can say why records wait.
-type ShareReporter[TopicPartition, ShareState any] interface {
-	// Report is Describe with ShareState.Report, and without ShareState.Decided.
-	Report(ctx context.Context, group string, partitions []TopicPartition) []ShareState
-}
-
-// QueueDescriber is an sqs.Queues with the calls of *queue.Queues that need only the right to
-// describe a topic.
-type QueueDescriber[Stored any] interface {
-	Exists(ctx context.Context, name string) error
-	Stored(ctx context.Context, name string) ([]Stored, error)
 }

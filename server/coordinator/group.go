@@ -16,11 +16,6 @@ type Group interface {
 	Leadership() raft.Leadership
 	// Replay is (*raft.Group).Replay.
 	Replay(fn func(batch.Batch) error) (start log.Offset, err error)
-}
-
-// completeGroup is a Group with the methods that the released interface lacks.
-type completeGroup interface {
-	Group
 	// ConfirmLeadership is (*raft.Group).ConfirmLeadership.
 	ConfirmLeadership(ctx context.Context, epoch log.Epoch) error
 }

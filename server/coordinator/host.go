@@ -19,9 +19,8 @@ import (
 // Host answers the requests about groups and transactional ids whose shards this node coordinates.
 // All methods are safe for concurrent use.
 type Host struct {
-	config   Config
-	env      environments
-	reporter shareReporter // of config.Shares
+	config Config
+	env    environments
 	// regexes has the topics of members' regular expressions, and transactionIDs matches the patterns
 	// of ListTransactions. They are throttled separately, because an id can be much longer than a
 	// name.
@@ -40,7 +39,6 @@ func New(c Config) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{config: c, env: c.environments(), regexes: bounds.NewPatternIndex(), shards: map[int32]*shard{}}
-	h.reporter = reporterOf(c.Shares)
 	h.env.group.Regexes = regexes{h.regexes}
 	return h, nil
 }
@@ -63,7 +61,7 @@ func (h *Host) Machine(id int32) raft.StateMachine {
 // serves requests whenever this node leads the group.
 func (h *Host) Attach(id int32, g *raft.Group) { h.attach(id, raftGroup{g}) }
 
-func (h *Host) attach(id int32, g completeGroup) {
+func (h *Host) attach(id int32, g Group) {
 	h.mu.Lock()
 	s := h.shards[id]
 	closed := h.closed

@@ -34,8 +34,8 @@ type shard struct {
 
 	users throttle.Gates[string] // see handleFor
 
-	mu         sync.Mutex    // guards the fields below; never held during I/O
-	group      completeGroup // nil before start
+	mu         sync.Mutex // guards the fields below; never held during I/O
+	group      Group      // nil before start
 	leadership raft.Leadership
 	state      *state
 	closed     bool
@@ -311,7 +311,7 @@ func (s *shard) wakeRun() {
 }
 
 // start gives the shard its Raft group and starts the run loop.
-func (s *shard) start(g completeGroup) {
+func (s *shard) start(g Group) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || s.group != nil {

@@ -107,14 +107,13 @@ func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupO
 }
 
 // shareStates returns the states of share partitions, with the details that a request asks for. It can
-// have decided records or reports, not both. Brokers below JobsLevel refuse a request for reports.
+// have decided records or reports, not both.
 func (h *Host) shareStates(
 	ctx context.Context, group string, asked *kmsg.Tags, partitions []metadata.TopicPartition,
 ) []ShareState {
 	decided := protocol.HasTag(asked, tagged.WantDecided)
-	report := !decided && protocol.HasTag(asked, tagged.WantReport)
-	if report && h.config.Image().Feature(metadata.FeatureQueue) >= metadata.JobsLevel {
-		return h.reporter.Report(ctx, group, partitions)
+	if !decided && protocol.HasTag(asked, tagged.WantReport) {
+		return h.config.Shares.Report(ctx, group, partitions)
 	}
 	return h.config.Shares.Describe(ctx, group, decided, partitions)
 }

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 
-	"balsa/internal/extension"
 	"balsa/server/metadata"
 	"balsa/server/queue/share"
 )
@@ -34,23 +33,8 @@ type ShareStates interface {
 	// Describe returns the state of a group's share partitions. If decided is true, it includes the
 	// records that were decided out of order.
 	Describe(ctx context.Context, group string, decided bool, partitions []metadata.TopicPartition) []ShareState
-}
-
-type shareReporter = extension.ShareReporter[metadata.TopicPartition, ShareState]
-
-// reporterOf adapts a ShareStates that may have only the released methods.
-func reporterOf(s ShareStates) shareReporter {
-	if reporter, ok := s.(shareReporter); ok {
-		return reporter
-	}
-	return withoutReports{s}
-}
-
-// withoutReports leaves ShareState.Report empty.
-type withoutReports struct{ ShareStates }
-
-func (s withoutReports) Report(ctx context.Context, group string, partitions []metadata.TopicPartition) []ShareState {
-	return s.Describe(ctx, group, false, partitions)
+	// Report is Describe with ShareState.Report, and without ShareState.Decided.
+	Report(ctx context.Context, group string, partitions []metadata.TopicPartition) []ShareState
 }
 
 // MaxDecidedRanges bounds ShareState.Decided.

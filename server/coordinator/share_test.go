@@ -38,7 +38,8 @@ func newFakeShares() *fakeShares {
 
 // do calls one for each partition, after a while.
 func (f *fakeShares) do(ctx context.Context, group string, epoch share.Epoch, n int,
-	one func(starts map[metadata.TopicPartition]int64, i int) error) []error {
+	one func(starts map[metadata.TopicPartition]int64, i int) error,
+) []error {
 	f.mu.Lock()
 	f.working++
 	if epoch != (share.Epoch{}) {
@@ -86,7 +87,8 @@ func (f *fakeShares) see(look func(f *fakeShares)) {
 }
 
 func (f *fakeShares) Initialize(ctx context.Context, group string, epoch share.Epoch,
-	partitions []metadata.TopicPartition) []error {
+	partitions []metadata.TopicPartition,
+) []error {
 	return f.do(ctx, group, epoch, len(partitions), func(starts map[metadata.TopicPartition]int64, i int) error {
 		if _, there := starts[partitions[i]]; !there {
 			starts[partitions[i]] = 0
@@ -96,12 +98,14 @@ func (f *fakeShares) Initialize(ctx context.Context, group string, epoch share.E
 }
 
 func (f *fakeShares) Add(ctx context.Context, group string, epoch share.Epoch,
-	partitions []metadata.TopicPartition) []error {
+	partitions []metadata.TopicPartition,
+) []error {
 	return f.Initialize(ctx, group, epoch, partitions)
 }
 
 func (f *fakeShares) Delete(ctx context.Context, group string, epoch share.Epoch,
-	partitions []metadata.TopicPartition) []error {
+	partitions []metadata.TopicPartition,
+) []error {
 	return f.do(ctx, group, epoch, len(partitions), func(starts map[metadata.TopicPartition]int64, i int) error {
 		delete(starts, partitions[i])
 		return nil
@@ -115,8 +119,17 @@ func (f *fakeShares) Alter(ctx context.Context, group string, epoch share.Epoch,
 	})
 }
 
+func (f *fakeShares) Report(ctx context.Context, group string, partitions []metadata.TopicPartition) []ShareState {
+	states := f.Describe(ctx, group, false, partitions)
+	for i := range states {
+		states[i].Report = "{}"
+	}
+	return states
+}
+
 func (f *fakeShares) Describe(ctx context.Context, group string, decided bool,
-	partitions []metadata.TopicPartition) []ShareState {
+	partitions []metadata.TopicPartition,
+) []ShareState {
 	states := make([]ShareState, len(partitions))
 	errs := f.do(ctx, group, share.Epoch{}, len(partitions),
 		func(starts map[metadata.TopicPartition]int64, i int) error {

@@ -22,7 +22,7 @@ type Platform struct {
 	Listen func(address string) (net.Listener, error)
 	Dial   Dial
 	// Archive returns the store at a location. nil: a folder or a bucket of the real world.
-	Archive func(location string) store.Store
+	Archive func(location string) store.Backend
 	// Instance identifies a directory within one boot of one machine. A copy of the directory has
 	// another instance. It returns "" if the system cannot tell.
 	Instance func(dir string) string

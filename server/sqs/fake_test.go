@@ -55,21 +55,19 @@ func (c *cluster) find(name string) (*fakeQueue, error) {
 	return nil, &queue.NotFoundError{Queue: name}
 }
 
-var _ completeQueues = (*cluster)(nil)
-
 func (c *cluster) Exists(ctx context.Context, name string) error {
-	_, err := c.Stored(ctx, name)
+	_, _, _, err := c.length(ctx, access.Caller{}, name)
 	return err
 }
 
-func (c *cluster) Stored(_ context.Context, name string) ([]queue.Stored, error) {
+func (c *cluster) length(_ context.Context, _ access.Caller, name string) (ready, inFlight, delayed int64, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	q, err := c.find(name)
 	if err != nil {
-		return nil, err
+		return 0, 0, 0, err
 	}
-	return []queue.Stored{{Messages: int64(len(q.records))}}, nil
+	return int64(len(q.records) - q.next), int64(q.next), 0, nil
 }
 
 func (c *cluster) Names(context.Context) ([]string, error) {
@@ -265,6 +263,7 @@ func newClient(t *testing.T, cluster *cluster) *client {
 			}
 			return Topic{ID: [16]byte{1}, Extras: ParseExtras(q.configs[ConfigExtras]), Content: q.configs[queue.ConfigDeduplication] == queue.DeduplicateContent}, true
 		},
+		Length: cluster.length,
 		Limits: DefaultLimits(), Logger: slog.New(slog.DiscardHandler), Now: time.Now,
 	})}
 }

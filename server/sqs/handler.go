@@ -24,16 +24,13 @@ import (
 	"balsa/server/sqs/wire"
 )
 
-// Messages sends and receives messages for one caller. *queue.Pool implements it.
-type Messages interface {
+// Queues are the queues of the cluster, as one caller may use them. *queue.Pool implements it.
+type Queues interface {
 	Send(ctx context.Context, name string, records ...*kgo.Record) kgo.ProduceResults
 	Receive(ctx context.Context, name string, o queue.ReceiveOptions) ([]queue.Message, error)
 	Settle(ctx context.Context, kind queue.Kind, span time.Duration, receipts ...queue.Receipt) map[queue.Receipt]error
-}
-
-// Queues are the queues of the cluster, as one caller may use them. *queue.Queues implements it.
-type Queues interface {
-	Messages
+	// Exists needs only the right to describe the topic.
+	Exists(ctx context.Context, name string) error
 	Names(ctx context.Context) ([]string, error)
 	List(ctx context.Context) ([]queue.Info, error)
 	Create(ctx context.Context, spec queue.Spec) (queue.Created, error)
@@ -51,8 +48,7 @@ type Config struct {
 	Queues func(access.Caller) Queues
 	// Topic finds the topic of a queue in this node's metadata; ok is false if there is none.
 	Topic func(ctx context.Context, name string) (t Topic, ok bool)
-	// Length counts the messages of a queue for a caller that may describe it. If it is nil, they are
-	// counted with Queues, which knows only the group with the queue's name.
+	// Length counts the messages of a queue for a caller that may describe it.
 	Length func(ctx context.Context, caller access.Caller, name string) (ready, inFlight, delayed int64, _ error)
 	// Isolation knows whether this node is in contact with its cluster. Nil: it always is.
 	Isolation kafkaerr.Isolation
@@ -167,7 +163,7 @@ type call struct {
 	action string
 	caller access.Caller
 	lasts  context.Context // ends with the caller's access key
-	queues completeQueues
+	queues Queues
 	hidden atomic.Bool // the caller has named a queue that it may not describe
 	// unknown says that the caller has named a queue about which this node cannot be sure.
 	unknown atomic.Bool
@@ -228,7 +224,7 @@ func (h *Handler) serve(r *http.Request, body []byte, action string, request any
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), callTime)
 	defer cancel()
-	c.action, c.queues = action, adaptQueues(h.config.Queues(c.caller))
+	c.action, c.queues = action, h.config.Queues(c.caller)
 	response, err = c.answer(ctx, request)
 	switch {
 	case err != nil && c.hidden.Load():

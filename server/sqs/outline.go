@@ -50,19 +50,3 @@ func agreesInOutline(outline, wanted map[string]string) bool {
 	}
 	return true
 }
-
-// countStored adds the numbers of messages for a caller that may not describe the queue's group. All
-// stored messages count as visible, so the number can be too high. Kafka's clients can read it with
-// the same rights.
-func (c *call) countStored(ctx context.Context, name string, attributes map[string]string) error {
-	partitions, err := c.queues.Stored(ctx, name)
-	if err != nil {
-		return err
-	}
-	stored := int64(0)
-	for _, p := range partitions {
-		stored += p.Messages
-	}
-	attributes[attrVisible], attributes[attrNotVisible], attributes[attrDelayed] = strconv.FormatInt(stored, 10), "0", "0"
-	return nil
-}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/keylimit"
 	"balsa/protocol/rules/queueing"
@@ -222,7 +221,7 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 	}
 	all := slices.Contains(r.AttributeNames, attrAll)
 	if all || slices.ContainsFunc(r.AttributeNames, func(name string) bool { return strings.HasPrefix(name, "Approximate") }) {
-		if err := c.count(ctx, name, current, attributes); err != nil {
+		if err := c.count(ctx, name, attributes); err != nil {
 			return nil, err
 		}
 	}
@@ -239,39 +238,13 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 }
 
 // count adds the numbers of messages to the attributes, with those of subscriptions.
-func (c *call) count(ctx context.Context, name string, settings queue.Settings, attributes map[string]string) error {
-	if c.config.Length != nil {
-		ready, inFlight, delayed, err := c.config.Length(ctx, c.caller, name)
-		addCounts(attributes, ready, inFlight, delayed)
-		return err
-	}
-	groups, err := c.queues.Describe(ctx, name)
-	if kafkaerr.IsDenied(err) {
-		return c.countStored(ctx, name, attributes)
-	}
+func (c *call) count(ctx context.Context, name string, attributes map[string]string) error {
+	ready, inFlight, delayed, err := c.config.Length(ctx, c.caller, name)
 	if err != nil {
 		return err
 	}
-	var waiting, inFlight, delayed int64
-	for topic, states := range groups[name] {
-		_, subscribes := settings.Group[queue.ConfigFilter+topic]
-		for _, state := range states {
-			if topic != name && !subscribes && !state.Filtered {
-				continue
-			}
-			if state.Err != nil {
-				return state.Err
-			}
-			inFlight, delayed = inFlight+max(0, state.InFlight), delayed+max(0, state.Delayed)
-			waiting += max(0, state.Lag)
-		}
-	}
-	addCounts(attributes, max(0, waiting-inFlight-delayed), inFlight, delayed)
-	return nil
-}
-
-func addCounts(attributes map[string]string, ready, inFlight, delayed int64) {
 	for name, n := range map[string]int64{attrVisible: ready, attrNotVisible: inFlight, attrDelayed: delayed} {
 		attributes[name] = strconv.FormatInt(n, 10)
 	}
+	return nil
 }

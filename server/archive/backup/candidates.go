@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -61,30 +60,6 @@ func (r *Reader) Candidates(ctx context.Context, names []string, from, to, at in
 		return superfluous
 	})
 	return found, err
-}
-
-// LastOf returns the last topic with a name up to a time, and the last point at which it existed.
-func (r *Reader) LastOf(ctx context.Context, name string, at int64) (*metadata.Topic, int64, error) {
-	point, err := r.Point(ctx, at)
-	if errors.Is(err, ErrNoBackup) {
-		return nil, 0, r.explainNoPoint(ctx, at)
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	found, err := r.Candidates(ctx, []string{name}, point, point, point)
-	if err != nil {
-		return nil, 0, err
-	}
-	if len(found.Topics) == 0 {
-		return nil, 0, fmt.Errorf("%w of a topic %q", ErrNoBackup, name)
-	}
-	last := &found.Topics[0]
-	image, err := r.ImageWith(ctx, last, last.Last)
-	if err != nil {
-		return nil, 0, err
-	}
-	return image.Topics[last.ID], last.Last, nil
 }
 
 // ImageWith returns the metadata at a time at which a topic existed. It fails if that lacks the topic.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/internal/extension"
 	"balsa/internal/timers"
 	"balsa/log"
 	"balsa/raft"
@@ -24,10 +23,7 @@ import (
 // wherever these are.
 type ShareStates struct{ Config }
 
-var _ interface {
-	coordinator.ShareStates
-	extension.ShareReporter[metadata.TopicPartition, coordinator.ShareState]
-} = (*ShareStates)(nil)
+var _ coordinator.ShareStates = (*ShareStates)(nil)
 
 // Initialize implements coordinator.ShareStates.
 func (s *ShareStates) Initialize(
@@ -74,7 +70,7 @@ func (s *ShareStates) Describe(
 	return s.describe(ctx, op, group, partitions)
 }
 
-// Report is Describe with the reasons why records wait. All brokers must have metadata.JobsLevel.
+// Report implements coordinator.ShareStates.
 func (s *ShareStates) Report(
 	ctx context.Context, group string, partitions []metadata.TopicPartition,
 ) []coordinator.ShareState {

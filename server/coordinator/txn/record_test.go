@@ -60,7 +60,7 @@ func TestBadRecords(t *testing.T) {
 	later := bytes.Clone(changed)
 	later[1] = 2
 	status := bytes.Clone(changed)
-	status[5] = byte(Dead)
+	status[5] = byte(CompleteAbort + 1)
 	s := NewState()
 	for what, b := range map[string][]byte{
 		"a later version": later, "a status that no record has": status, "an unknown kind": {80, 1}, "nothing": nil,

@@ -4,19 +4,17 @@ package txn
 // change one.
 type Status uint8
 
-// Dead and PrepareEpochFence exist in Kafka's coordinator only between two records. No record here
-// has them, but clients may filter by them.
 const (
-	Empty             Status = 0 // has a producer id, but had no transaction with it yet
-	Ongoing           Status = 1
-	PrepareCommit     Status = 2 // decided; markers are being written
-	PrepareAbort      Status = 3
-	CompleteCommit    Status = 4
-	CompleteAbort     Status = 5
-	Dead              Status = 6
-	PrepareEpochFence Status = 7
+	Empty          Status = 0 // has a producer id, but had no transaction with it yet
+	Ongoing        Status = 1
+	PrepareCommit  Status = 2 // decided; markers are being written
+	PrepareAbort   Status = 3
+	CompleteCommit Status = 4
+	CompleteAbort  Status = 5
 )
 
+// statusNames ends with two that exist in Kafka's coordinator only between two records. No record
+// here has them, but clients may filter by them.
 var statusNames = [...]string{
 	"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead", "PrepareEpochFence",
 }

@@ -16,8 +16,6 @@ import (
 	"balsa/protocol/acl"
 	"balsa/protocol/parts"
 	"balsa/server/access"
-	"balsa/server/coordinator/group"
-	"balsa/server/coordinator/txn"
 	"balsa/server/kafka/facts"
 	"balsa/server/metadata"
 )
@@ -84,7 +82,17 @@ func rightsToA(kinds ...kmsg.ACLResourceType) *access.Rights {
 func refusals(t *testing.T, a api, version int16) []kmsg.Response {
 	const groups, ids, topics = kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId, kmsg.ACLResourceTypeTopic
 	req := filledRequest(t, a.key, version)
-	all := []kmsg.Response{group.ErrorResponse(req, kerr.NotCoordinator), txn.ErrorResponse(req, kerr.NotCoordinator)}
+	all := make([]kmsg.Response, 2) // of a group's coordinator, and of a transaction's
+	switch a.key {
+	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ListGroups, kmsg.DescribeGroups,
+		kmsg.DeleteGroups, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.OffsetFetch, kmsg.OffsetDelete,
+		kmsg.ConsumerGroupHeartbeat, kmsg.ConsumerGroupDescribe, kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupDescribe,
+		kmsg.ShareGroupHeartbeat, kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets,
+		kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets:
+		all[0] = parts.Refuse(req, kerr.NotCoordinator)
+	case kmsg.InitProducerID, kmsg.AddOffsetsToTxn, kmsg.EndTxn, kmsg.ListTransactions, kmsg.DescribeTransactions:
+		all[1] = parts.Refuse(req, kerr.NotCoordinator)
+	}
 	for _, rights := range []*access.Rights{rightsToA(), rightsToA(groups, ids), rightsToA(groups, ids, topics)} {
 		req := filledRequest(t, a.key, version)
 		decision := a.needs(rights, req)

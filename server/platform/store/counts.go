@@ -62,7 +62,7 @@ func (r *countedReader) Read(p []byte) (int, error) {
 
 // counted counts each call of a store as one request.
 type counted struct {
-	below Store
+	below Backend
 	*counters
 }
 
@@ -72,13 +72,9 @@ func (c counted) Put(ctx context.Context, name string, body io.Reader, size int6
 }
 
 func (c counted) PutIfAbsent(ctx context.Context, name string, content []byte) error {
-	below, ok := c.below.(Conditional)
-	if !ok {
-		return errors.ErrUnsupported
-	}
 	c.puts.Add(1)
 	c.up.Add(int64(len(content)))
-	return c.result(below.PutIfAbsent(ctx, name, content))
+	return c.result(c.below.PutIfAbsent(ctx, name, content))
 }
 
 func (c counted) Get(ctx context.Context, name string, from, length int64) (io.ReadCloser, int64, error) {

@@ -10,8 +10,9 @@ import (
 // ErrExists means that Create found another object of that name.
 var ErrExists = errors.New("the object exists")
 
-// Conditional is the optional part of a Store that has conditional writes.
-type Conditional interface {
+// Backend is the Store below an Opened, which adds counting and encryption.
+type Backend interface {
+	Store
 	// PutIfAbsent is Put, but fails with ErrExists if the name is taken. Of concurrent calls for one
 	// name at most one succeeds. It fails with errors.ErrUnsupported if the store cannot promise
 	// that; the object may then have been written.
@@ -29,7 +30,7 @@ func (o *Opened) Create(ctx context.Context, name string, content []byte) (exclu
 	if _, err := o.holds(ctx, name, content); err != nil {
 		return false, err
 	}
-	putErr := o.conditional.PutIfAbsent(ctx, name, content)
+	putErr := o.backend.PutIfAbsent(ctx, name, content)
 	taken := errors.Is(putErr, ErrExists)
 	if !taken && !errors.Is(putErr, errors.ErrUnsupported) {
 		return putErr == nil, putErr

@@ -43,9 +43,6 @@ func TestCreate(t *testing.T) {
 			m.SetConditional(false)
 			return must(store.Wrap(m, ""))
 		}, false},
-		"only a Store": {func(*testing.T) *store.Opened {
-			return must(store.Wrap(struct{ store.Store }{storetest.New()}, ""))
-		}, false},
 		"folder": {func(t *testing.T) *store.Opened {
 			return must(store.Open(store.Config{Location: t.TempDir() + "/archive"}))
 		}, true},

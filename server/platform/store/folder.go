@@ -118,7 +118,7 @@ func (f *folder) Put(ctx context.Context, name string, body io.Reader, size int6
 	return f.put(ctx, name, body, size, (*upload).rename)
 }
 
-// PutIfAbsent implements Conditional with a hard link, which is atomic on NFS too. O_EXCL is no
+// PutIfAbsent implements Backend with a hard link, which is atomic on NFS too. O_EXCL is no
 // substitute where links are missing, because a crash would leave a part of the object.
 func (f *folder) PutIfAbsent(ctx context.Context, name string, content []byte) error {
 	if !f.real {

@@ -44,7 +44,7 @@ type Opened struct {
 	bucket   *bucket // nil unless the store is S3
 	folder   *folder // nil unless the store is a folder
 
-	conditional Conditional
+	backend Backend
 }
 
 // Open returns the store that c describes. It reads the key file, but makes no request. Every error
@@ -69,23 +69,14 @@ func Open(c Config) (*Opened, error) {
 	return o, nil
 }
 
-// Wrap adds counting to a store, and encryption if keyFile is not "". Create uses the conditional
-// write of a store that implements Conditional.
-func Wrap(s Store, keyFile string) (*Opened, error) {
+// Wrap adds counting to a store, and encryption if keyFile is not "".
+func Wrap(s Backend, keyFile string) (*Opened, error) {
 	c := new(counters)
 	return newOpened(counted{s, c}, c, keyFile)
 }
 
-// completeStore is a Store with conditional writes. The type counted adapts any Store.
-type completeStore interface {
-	Store
-	Conditional
-}
-
-var _ completeStore = (*folder)(nil)
-
-func newOpened(s completeStore, c *counters, keyFile string) (*Opened, error) {
-	o := &Opened{Store: checked{s}, Plain: checked{s}, counters: c, conditional: s}
+func newOpened(s Backend, c *counters, keyFile string) (*Opened, error) {
+	o := &Opened{Store: checked{s}, Plain: checked{s}, counters: c, backend: s}
 	if keyFile == "" {
 		return o, nil
 	}

@@ -19,7 +19,7 @@ const (
 	rewritePause = 1100 * time.Millisecond
 )
 
-// PutIfAbsent implements Conditional with If-None-Match. Some stores ignore that header, so a
+// PutIfAbsent implements Backend with If-None-Match. Some stores ignore that header, so a
 // success counts only once this store has refused such a PUT. Until then the PUT is repeated.
 func (b *bucket) PutIfAbsent(ctx context.Context, name string, content []byte) error {
 	if b.ignoresConditions.Load() {

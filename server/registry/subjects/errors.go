@@ -11,7 +11,6 @@ type Code int
 // The codes.
 const (
 	BadRequest            Code = 400
-	Unauthorized          Code = 401
 	NoPath                Code = 404
 	NoMethod              Code = 405
 	TooLarge              Code = 413

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/extension"
 	"balsa/internal/timers"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/bounds"
@@ -54,9 +53,6 @@ func New(c Config) *Bridge {
 func (b *Bridge) Queues(caller access.Caller, client *queue.Queues) sqs.Queues {
 	return &callersQueues{Pool: queue.NewPool(client), caller: caller, names: b.names}
 }
-
-// Package sqs looks for these methods beyond sqs.Queues.
-var _ extension.QueueDescriber[queue.Stored] = (*callersQueues)(nil)
 
 // callersQueues implements sqs.Queues for a caller. All methods but Names are those of the Pool.
 type callersQueues struct {

@@ -35,29 +35,17 @@ func (e *Error) SenderFault() bool { return e.Status < http.StatusInternalServer
 // prefix begins many of the names in XML.
 const prefix = "AWS.SimpleQueueService."
 
-// The errors that the actions of SQS declare.
+// The errors of SQS's actions that balsa returns.
 var (
 	BatchEntryIdsNotDistinct     = &Error{"BatchEntryIdsNotDistinct", prefix + "BatchEntryIdsNotDistinct", 400, "Two or more batch entries in the request have the same Id."}
 	BatchRequestTooLong          = &Error{"BatchRequestTooLong", prefix + "BatchRequestTooLong", 400, "The length of all the messages put together is more than the limit."}
 	EmptyBatchRequest            = &Error{"EmptyBatchRequest", prefix + "EmptyBatchRequest", 400, "The batch request doesn't contain any entries."}
-	InvalidAddress               = &Error{"InvalidAddress", "InvalidAddress", 404, "The specified queue URL or name is invalid."}
 	InvalidAttributeName         = &Error{"InvalidAttributeName", "InvalidAttributeName", 400, "The specified attribute doesn't exist."}
 	InvalidAttributeValue        = &Error{"InvalidAttributeValue", "InvalidAttributeValue", 400, "A queue attribute value is invalid."}
 	InvalidBatchEntryId          = &Error{"InvalidBatchEntryId", prefix + "InvalidBatchEntryId", 400, "A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long."}
-	InvalidIdFormat              = &Error{"InvalidIdFormat", "InvalidIdFormat", 400, "The specified receipt handle isn't valid for the current version."}
 	InvalidMessageContents       = &Error{"InvalidMessageContents", "InvalidMessageContents", 400, "Invalid characters found. Valid unicode characters are #x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF"}
-	InvalidSecurity              = &Error{"InvalidSecurity", "InvalidSecurity", 403, "The request was not made over HTTPS or did not use SigV4 for signing."}
-	KmsAccessDenied              = &Error{"KmsAccessDenied", "KMS.AccessDeniedException", 400, "The caller doesn't have the required KMS access."}
-	KmsDisabled                  = &Error{"KmsDisabled", "KMS.DisabledException", 400, "The specified KMS key isn't enabled."}
-	KmsInvalidKeyUsage           = &Error{"KmsInvalidKeyUsage", "KMS.InvalidKeyUsageException", 400, "The KMS key cannot be used for this operation."}
-	KmsInvalidState              = &Error{"KmsInvalidState", "KMS.InvalidStateException", 400, "The state of the specified KMS key isn't valid for this request."}
-	KmsNotFound                  = &Error{"KmsNotFound", "KMS.NotFoundException", 400, "The specified KMS key can't be found."}
-	KmsOptInRequired             = &Error{"KmsOptInRequired", "KMS.OptInRequired", 403, "The specified key policy isn't syntactically or semantically correct."}
-	KmsThrottled                 = &Error{"KmsThrottled", "KMS.ThrottlingException", 400, "KMS throttles requests for the given KMS key."}
 	MessageNotInflight           = &Error{"MessageNotInflight", prefix + "MessageNotInflight", 400, "The specified message isn't in flight."}
 	OverLimit                    = &Error{"OverLimit", "OverLimit", 403, "The maximum number of messages in flight is reached."}
-	PurgeQueueInProgress         = &Error{"PurgeQueueInProgress", prefix + "PurgeQueueInProgress", 403, "The specified queue was purged within the last 60 seconds."}
-	QueueDeletedRecently         = &Error{"QueueDeletedRecently", prefix + "QueueDeletedRecently", 400, "You must wait 60 seconds after deleting a queue before you can create another queue with the same name."}
 	QueueDoesNotExist            = &Error{"QueueDoesNotExist", prefix + "NonExistentQueue", 400, "The specified queue does not exist."}
 	QueueNameExists              = &Error{"QueueNameExists", "QueueAlreadyExists", 400, "A queue already exists with the same name and different attributes."}
 	ReceiptHandleIsInvalid       = &Error{"ReceiptHandleIsInvalid", "ReceiptHandleIsInvalid", 404, "The specified receipt handle isn't valid."}

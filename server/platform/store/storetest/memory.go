@@ -50,10 +50,7 @@ type Memory struct {
 	unconditional bool
 }
 
-var (
-	_ store.Store       = (*Memory)(nil)
-	_ store.Conditional = (*Memory)(nil)
-)
+var _ store.Backend = (*Memory)(nil)
 
 // New returns an empty store.
 func New() *Memory { return &Memory{objects: map[string][]byte{}} }
@@ -147,7 +144,7 @@ func (m *Memory) SetConditional(on bool) {
 	m.unconditional = !on
 }
 
-// PutIfAbsent implements store.Conditional. Intercept sees it as a Put.
+// PutIfAbsent implements store.Backend. Intercept sees it as a Put.
 func (m *Memory) PutIfAbsent(ctx context.Context, name string, content []byte) error {
 	m.mu.Lock()
 	unconditional := m.unconditional

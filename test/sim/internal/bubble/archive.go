@@ -62,7 +62,7 @@ func newArchive(w *World) *archive {
 }
 
 // connect returns the store for a process of a node.
-func (a *archive) connect(n *node, in *instance) store.Store {
+func (a *archive) connect(n *node, in *instance) store.Backend {
 	observe := func(op storetest.Op, name string) {
 		switch parts := strings.Split(name, "/"); {
 		case parts[0] != catalog.Root || len(parts) < 3:
@@ -82,11 +82,10 @@ func (a *archive) connect(n *node, in *instance) store.Store {
 		defer a.counting.Unlock()
 		a.writes[n.id]++
 	}
-	client := &bucket.Client{Bucket: a.bucket, Node: n.id, Ended: in.killed.Load, Observe: observe, Changes: changes}
-	if a.plan.Archive.Conditional {
-		return bucket.Conditional{Client: client}
+	return &bucket.Client{
+		Bucket: a.bucket, Node: n.id, Conditional: a.plan.Archive.Conditional,
+		Ended: in.killed.Load, Observe: observe, Changes: changes,
 	}
-	return client
 }
 
 // countWrites returns how often each node has changed the store.

@@ -132,7 +132,7 @@ func (n *node) boot(in *instance) func(context.Context) {
 	n.serving.Store(b)
 	on := platform.Platform{FS: b.mount, DiskUsage: b.mount.Usage, Listen: in.host.Listen, Dial: in.host.DialContext}
 	if w.archive != nil {
-		on.Archive = func(string) store.Store { return w.archive.connect(n, in) }
+		on.Archive = func(string) store.Backend { return w.archive.connect(n, in) }
 	}
 	if w.archive != nil && w.plan.Archive.KnowsBoot {
 		on.Instance = func(string) string { return fmt.Sprint(w.name, "/", n.name, "/", n.boots.Load()) }

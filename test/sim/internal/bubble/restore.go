@@ -87,9 +87,30 @@ func (w *World) restoreTopic(ctx context.Context) bool {
 			if err != nil {
 				return nil, 0, err
 			}
-			return reader.LastOf(ctx, name, backup.Latest)
+			return lastTopic(ctx, reader, name)
 		})
 	})
+}
+
+// lastTopic returns the last topic with a name in a backup, and the last point at which it existed.
+func lastTopic(ctx context.Context, r *backup.Reader, name string) (*metadata.Topic, int64, error) {
+	point, err := r.Point(ctx, backup.Latest)
+	if err != nil {
+		return nil, 0, err
+	}
+	found, err := r.Candidates(ctx, []string{name}, point, point, point)
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(found.Topics) == 0 {
+		return nil, 0, fmt.Errorf("%w of a topic %q", backup.ErrNoBackup, name)
+	}
+	last := &found.Topics[0]
+	image, err := r.ImageWith(ctx, last, last.Last)
+	if err != nil {
+		return nil, 0, err
+	}
+	return image.Topics[last.ID], last.Last, nil
 }
 
 // restoreCluster makes a new cluster from the remains, checks it and stops it. The old cluster has
@@ -138,7 +159,10 @@ func (n *node) restore(ctx context.Context, source *store.Opened, from *remains)
 		defer b.Inflict(n.id, plan.FailStore, w.plan.Archive.Restore.Failing)()
 		defer b.Inflict(n.id, plan.LoseStoreAnswers, w.plan.Archive.Restore.Failing/2)()
 	}
-	on := platform.Platform{FS: mount, Archive: func(string) store.Store { return &bucket.Client{Bucket: w.archive.bucket, Node: n.id} }}
+	on := platform.Platform{
+		FS:      mount,
+		Archive: func(string) store.Backend { return &bucket.Client{Bucket: w.archive.bucket, Node: n.id} },
+	}
 	q := &backup.Request{Source: source, At: backup.Latest, DropExpired: true}
 	p, _, err := server.RestoreOn(ctx, on, n.config(mount.Dir), q)
 	isOther := func(loss error) bool { return !lacksNewTopic.MatchString(loss.Error()) }

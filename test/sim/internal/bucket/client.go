@@ -2,9 +2,11 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"path"
+	"slices"
 	"strings"
 	"testing/iotest"
 	"time"
@@ -16,10 +18,12 @@ import (
 	"balsa/test/sim/internal/plan"
 )
 
-// Client is a bucket as one process sees it. It implements store.Store.
+// Client is a bucket as one process sees it. It implements store.Backend.
 type Client struct {
 	Bucket *Bucket
 	Node   int32
+	// Conditional says that the store has conditional writes.
+	Conditional bool
 	// Ended reports whether the process has ended. It may be nil.
 	Ended func() bool
 	// Observe is called before a listing, after the effect of a Put, and after a Get that ends before
@@ -27,6 +31,14 @@ type Client struct {
 	Observe func(op storetest.Op, name string)
 	// Changes is called when a Put or a Delete reaches the store. It may be nil.
 	Changes func(op storetest.Op, name string)
+}
+
+// PutIfAbsent implements store.Backend.
+func (c *Client) PutIfAbsent(ctx context.Context, name string, content []byte) error {
+	if !c.Conditional {
+		return errors.ErrUnsupported
+	}
+	return c.upload(ctx, name, slices.Clone(content), c.Bucket.putIfAbsent, store.ErrExists)
 }
 
 func (c *Client) observe(op storetest.Op, name string) {
