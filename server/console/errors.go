@@ -83,8 +83,6 @@ func explain(err error) *plainError {
 		return plain
 	}
 	switch {
-	case errors.Is(err, queue.ErrNoStates):
-		return &plainError{http.StatusConflict, "A node does not tell the states of messages", "Upgrade all nodes."}
 	case errors.Is(err, errBusy):
 		return &plainError{http.StatusServiceUnavailable, "This node is busy: " + errBusy.Error(), "Try again in a moment."}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):

@@ -38,10 +38,6 @@ func refusal(err error) *wire.Error {
 	}
 	var code *kerr.Error
 	errors.As(err, &code)
-	if code == kerr.UnsupportedVersion {
-		return wire.ServiceUnavailable.With("This needs a higher feature level, which rises only while all brokers "+
-			"are up and upgraded. Try again then: %v", err)
-	}
 	if errors.Is(err, kafkaerr.AtLimit) || errors.Is(err, kafkaerr.QueueFull) {
 		return wire.OverLimit.With("%v", err)
 	}

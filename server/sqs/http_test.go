@@ -128,7 +128,6 @@ func TestErrorsOfTheCluster(t *testing.T) {
 		{fmt.Errorf("send: %w", kerr.TopicAuthorizationFailed), "AccessDeniedException", 403},
 		{kerr.MessageTooLarge, "InvalidParameterValueException", 400},
 		{&queue.LeaderError{Topic: "q"}, "ServiceUnavailable", 503}, // SDKs try again
-		{fmt.Errorf("create: %w", kerr.UnsupportedVersion), "ServiceUnavailable", 503},
 		{fmt.Errorf("create: %w: it is too large", kerr.InvalidConfig), "InvalidParameterValueException", 400},
 		{context.DeadlineExceeded, "ServiceUnavailable", 503},
 		{errors.New("connection reset"), "ServiceUnavailable", 503},

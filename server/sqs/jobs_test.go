@@ -2,38 +2,15 @@ package sqs
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/protocol/queue"
-	"balsa/protocol/rules/keylimit"
 	"balsa/protocol/rules/schedule"
-	"balsa/server/access"
 )
-
-// olderCluster has a broker that does not know fair queues.
-type olderCluster struct{ *cluster }
-
-func (c olderCluster) Create(ctx context.Context, spec queue.Spec) (queue.Created, error) {
-	if _, ok := spec.GroupConfigs[keylimit.ConfigFair]; ok || spec.Fair {
-		return queue.Created{}, &queue.ConfigError{Group: spec.Name, Err: kerr.UnsupportedVersion}
-	}
-	return c.cluster.Create(ctx, spec)
-}
-
-func TestOlderBrokersMakeNoFairQueues(t *testing.T) {
-	c := newClient(t, newCluster())
-	c.handler.config.Queues = func(access.Caller) Queues { return olderCluster{c.cluster} }
-	c.do("CreateQueue", `{"QueueName":"q"}`)
-	c.wantAttribute("q", attrVisibility, "30")
-	c.refused("ServiceUnavailable", "CreateQueue", `{"QueueName":"fair","Attributes":{"share.fair":"true"}}`)
-}
 
 // A worker can pass on a message with ten attributes of its own.
 func TestNameAndTickOfAScheduleAreAttributes(t *testing.T) {

@@ -102,14 +102,8 @@ func (c *call) create(ctx context.Context, r *wire.CreateQueueRequest, wanted ch
 		Name: r.QueueName, NoDeadLetters: true, Configs: all.Topic, GroupConfigs: all.Group,
 		IfNotExists: exists, OnlyFinish: exists,
 	}
-	// As in SQS, a standard queue is fair. If the feature level cannot rise for that, it does without.
-	if _, chosen := all.Group[keylimit.ConfigFair]; !chosen && !all.fifo {
-		fair := spec
-		fair.Fair = true
-		if _, err := c.queues.Create(ctx, fair); !errors.Is(err, kerr.UnsupportedVersion) {
-			return err
-		}
-	}
+	_, chosen := all.Group[keylimit.ConfigFair]
+	spec.Fair = !chosen && !all.fifo // as in SQS, a standard queue is fair
 	_, err := c.queues.Create(ctx, spec)
 	return err
 }

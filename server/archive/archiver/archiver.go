@@ -178,7 +178,6 @@ func (a *Archiver) Run(ctx context.Context, c Cluster) {
 	if a == nil {
 		return
 	}
-	a.serve05(c.Peers)
 	peer.Handle(c.Peers, newsService, a.serveNews)
 	if a.awaitCluster(ctx, c) != nil {
 		return

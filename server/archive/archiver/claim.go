@@ -78,8 +78,7 @@ func (a *Archiver) firstClaim(ctx context.Context, c Cluster, fresh lease.Claim)
 			return claimed, err
 		}
 		if err := c.RaiseFeature(ctx); err != nil {
-			return claimed, fmt.Errorf("the archive begins when all nodes run, with a release that has archives: %w",
-				err)
+			return claimed, fmt.Errorf("the archive begins when all nodes run: %w", err)
 		}
 		return claimed, nil
 	}

@@ -21,6 +21,8 @@ type nodeState struct {
 // Fields implements wire.Message.
 func (s *nodeState) Fields(f *wire.Fields) {
 	f.Version(1)
+	wire.Uint(f, &s.backup.Lists)
+	f.Version(1)
 	s.backup.Fields(f)
 	f.JSON(&s.lease)
 }
@@ -39,7 +41,7 @@ func (a *Archiver) state() nodeState {
 
 // newsService tells a node's state, without the lists of a report that the caller has. They grow with
 // the partitions.
-const newsService peer.Service[knownLists, nodeNews] = peer.ArchiveNews
+const newsService peer.Service[knownLists, nodeState] = peer.ArchiveNews
 
 // knownLists has values of backup.Report.Lists.
 type knownLists struct{ lists []uint64 }
@@ -50,21 +52,12 @@ func (k *knownLists) Fields(f *wire.Fields) {
 	wire.ListOrNil(f, &k.lists, 1, func(id *uint64) { wire.Uint(f, id) })
 }
 
-type nodeNews struct{ nodeState }
-
-// Fields implements wire.Message.
-func (n *nodeNews) Fields(f *wire.Fields) {
-	f.Version(1)
-	wire.Uint(f, &n.backup.Lists)
-	n.nodeState.Fields(f)
-}
-
-func (a *Archiver) serveNews(_ context.Context, _ raft.NodeID, known knownLists) (nodeNews, error) {
+func (a *Archiver) serveNews(_ context.Context, _ raft.NodeID, known knownLists) (nodeState, error) {
 	s := a.state()
 	if slices.Contains(known.lists, s.backup.Lists) {
 		s.backup.Groups, s.backup.Topics = nil, nil
 	}
-	return nodeNews{s}, nil
+	return s, nil
 }
 
 // askPeers returns the states of the other nodes that answer. last is an earlier result, or nil.
@@ -82,16 +75,14 @@ func (a *Archiver) askPeers(
 			known.lists, reports[id] = append(known.lists, id), &s.backup
 		}
 	}
-	var old nodes05
-	peer.CallEach(ctx, c.Peers, nodes, newsService, known, func(node raft.NodeID, news nodeNews, err error) {
-		if old.note(node, err); err == nil {
+	peer.CallEach(ctx, c.Peers, nodes, newsService, known, func(node raft.NodeID, news nodeState, err error) {
+		if err == nil {
 			if earlier := reports[news.backup.Lists]; earlier != nil {
 				news.backup.ShareLists(earlier)
 			}
-			answers[node] = &news.nodeState
+			answers[node] = &news
 		}
 	})
-	old.ask(ctx, c.Peers, answers)
 	return answers
 }
 

@@ -208,9 +208,10 @@ func TestExpiryKeepsTheLastBackupOfAPartition(t *testing.T) {
 	f.now = time.Now().Add(-5 * time.Duration(retention))
 	f.Fill(3)
 	f.round()
-	for f.now.Before(time.Now().Add(-time.Duration(retention))) { // the partition has no leader
+	f.depose(true) // the partition has no leader
+	for f.now.Before(time.Now().Add(-time.Duration(retention))) {
 		f.now = f.now.Add(time.Duration(retention) / 2)
-		f.writer.round(t.Context(), f.now, nil)
+		f.writer.round(t.Context(), f.now, f.writer.follow())
 	}
 	f.Must(retention.Expire(t.Context(), f.Store, f.writer.Timeline, nil))
 	if got, plan := f.restore(Latest); len(got) != 3 || len(plan.Losses) != 1 || !strings.Contains(plan.Losses[0].Error(), "no leader") {

@@ -25,7 +25,6 @@ func (f *fixture) settle() {
 
 func newIdleFixture(t *testing.T, partitions int, configs ...string) *fixture {
 	f := newFixture(t, configs...)
-	f.apply(metadata.FeatureSet{Name: metadata.FeatureQueue, Level: changesLevel})
 	f.AddIdle(metadata.TopicID{8}, partitions)
 	f.audit()
 	f.settle()

@@ -8,7 +8,7 @@ import (
 // The part of an object with metadata tells its content. A series is a full copy and the changes
 // after it, whose parts count on from partFirst. All its objects have the same node and nonce.
 const (
-	partAlone = 0 // a full copy without exclusive queues, which no changes follow
+	partAlone = 0 // a full copy without exclusive queues, which no changes follow; it is only read
 	partFirst = 1 // the full copy of a series
 )
 

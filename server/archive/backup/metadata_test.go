@@ -102,10 +102,9 @@ func (f *fixture) declare(queue string, connection routing.Holder) routing.Opera
 }
 
 // newQueuesFixture has so many queues in the metadata.
-func newQueuesFixture(t *testing.T, queues int, level int16) *fixture {
+func newQueuesFixture(t *testing.T, queues int) *fixture {
 	f := newFixture(t)
-	f.apply(metadata.BrokerRegistered{Broker: metadata.Broker{ID: 1}},
-		metadata.FeatureSet{Name: metadata.FeatureQueue, Level: level})
+	f.apply(metadata.BrokerRegistered{Broker: metadata.Broker{ID: 1}})
 	for i := range queues {
 		f.declare(fmt.Sprint("standing-", i), routing.Holder{})
 	}
@@ -140,22 +139,20 @@ func (f *fixture) checkVersion(at int64, want *metadata.Image) {
 }
 
 func TestExclusiveQueuesCauseNoUpload(t *testing.T) {
-	for _, level := range []int16{changesLevel - 1, changesLevel} {
-		synctest.Test(t, func(t *testing.T) {
-			f := newQueuesFixture(t, 3, level)
-			f.audit()
+	synctest.Test(t, func(t *testing.T) {
+		f := newQueuesFixture(t, 3)
+		f.audit()
+		f.round()
+		for i := range 10 {
+			connection := routing.Holder{Process: routing.Process{Node: 1}, Number: 1}
+			deletion := f.declare(fmt.Sprint("guest-", i), connection)
 			f.round()
-			for i := range 10 {
-				connection := routing.Holder{Process: routing.Process{Node: 1}, Number: 1}
-				deletion := f.declare(fmt.Sprint("guest-", i), connection)
-				f.round()
-				f.amqp(deletion)
-			}
-			if objects := f.objects(kindMetadata); len(objects) != 1 || f.writer.Report().MetadataSince == 0 {
-				t.Errorf("level %d: %q, and the report %+v", level, objects, f.writer.Report())
-			}
-		})
-	}
+			f.amqp(deletion)
+		}
+		if objects := f.objects(kindMetadata); len(objects) != 1 || f.writer.Report().MetadataSince == 0 {
+			t.Errorf("%q, and the report %+v", objects, f.writer.Report())
+		}
+	})
 }
 
 func TestARoundCostsWhatChangedInTheMetadata(t *testing.T) {
@@ -163,7 +160,7 @@ func TestARoundCostsWhatChangedInTheMetadata(t *testing.T) {
 	var written, requests []int64
 	for _, queues := range []int{100, 1000} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newQueuesFixture(t, queues, changesLevel)
+			f := newQueuesFixture(t, queues)
 			f.round()
 			m := f.metered()
 			for i := range rounds {
@@ -184,7 +181,7 @@ func TestARoundCostsWhatChangedInTheMetadata(t *testing.T) {
 func TestEveryVersionOfTheMetadataComesBack(t *testing.T) {
 	for seed := range uint64(4) {
 		synctest.Test(t, func(t *testing.T) {
-			f, r := newQueuesFixture(t, 3, changesLevel-int16(seed/3)), rand.New(rand.NewPCG(seed, 0))
+			f, r := newQueuesFixture(t, 3), rand.New(rand.NewPCG(seed, 0))
 			versions, want := map[int64]*metadata.Image{}, map[metadata.TopicID]*Candidate{}
 			var deletions []routing.Operation
 			var last int64
@@ -262,7 +259,7 @@ func (f *fixture) change() int64 {
 
 func TestALostChangeIsFoundAndMended(t *testing.T) {
 	for lost := range 3 {
-		f := newQueuesFixture(t, 0, changesLevel)
+		f := newQueuesFixture(t, 0)
 		f.audit()
 		f.Fill(1)
 		for range 5 {
@@ -290,7 +287,7 @@ func TestALostChangeIsFoundAndMended(t *testing.T) {
 
 func TestExpiryKeepsTheCopyOfASeries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newQueuesFixture(t, 0, changesLevel)
+		f := newQueuesFixture(t, 0)
 		versions := map[int64]int64{}
 		for hour := range 40 {
 			time.Sleep(time.Hour)
@@ -322,6 +319,8 @@ func TestGoldenBytesOfTheMetadata(t *testing.T) {
 	for want, table := range map[string]wire.Message{
 		"020901" + topic + "ee": &changesTable{9, []topicChange{change}, []byte{0xee}},
 		"0102040106" + topic:    &indexTable{1, 2, []indexedChange{{3, change}}},
+		"01ee":                  &metadataTable{[]byte{0xee}},
+		"0101" + topic[:32]:     &tieredTable{[]metadata.TopicID{{7}}},
 		"010a":                  expiredTable{new(int64(5))},
 	} {
 		if got := hex.EncodeToString(wire.Append(nil, table)); got != want {

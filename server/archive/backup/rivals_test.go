@@ -30,7 +30,7 @@ func (f *fixture) checkProducers() {
 // A deposed controller's upload may land late, and have a later time than its successor's copy.
 func TestALateObjectOfADeposedControllerHidesNoChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newQueuesFixture(t, 0, changesLevel)
+		f := newQueuesFixture(t, 0)
 		old := f.Image
 		late := f.copyOfNode2(f.change(), old)
 		f.change()
@@ -58,7 +58,7 @@ func TestALateObjectOfADeposedControllerHidesNoChange(t *testing.T) {
 // The former controller's clock may be a little ahead, or this node's round late.
 func TestANewControllersCopyComesAfterTheLastOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newQueuesFixture(t, 0, changesLevel)
+		f := newQueuesFixture(t, 0)
 		f.now = time.Now()
 		f.copyOfNode2(f.now.Add(Period).UnixMilli(), f.Image)
 		f.change()
@@ -70,7 +70,7 @@ func TestANewControllersCopyComesAfterTheLastOne(t *testing.T) {
 // A node may lose the metadata's leadership and win it back between two of its rounds.
 func TestASeriesEndsWithItsEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newQueuesFixture(t, 0, changesLevel)
+		f := newQueuesFixture(t, 0)
 		f.copyOfNode2(f.change()+1, f.Image)
 		f.epoch += 2
 		if f.change(); !f.writer.metadata.last.isCopy() {

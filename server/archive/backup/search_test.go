@@ -84,7 +84,7 @@ func TestASearchReadsAnIndexForEachHour(t *testing.T) {
 	var requests []int64
 	for _, perHour := range []int{10, 40} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newQueuesFixture(t, 0, changesLevel)
+			f := newQueuesFixture(t, 0)
 			f.now = f.now.Truncate(time.Hour)
 			for i := range hours * perHour {
 				deletion := f.declare(fmt.Sprint("guest-", i), routing.Holder{})

@@ -23,7 +23,7 @@ type entriesTable struct {
 	current  []raft.GroupID
 	sections []section
 	// currentSince, if not 0, adds to current all groups that the node has listed there since that time,
-	// or whose snapshot it has written later. It needs changesLevel.
+	// or whose snapshot it has written later.
 	currentSince int64
 }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"balsa/raft"
-	"balsa/server/metadata"
 )
 
 // A node vouches for its groups now and then, so that a reader can tell an idle group from one whose
@@ -37,7 +36,7 @@ func (w *Writer) planVouch(at int64, chains []*chain) (v vouch) {
 	current := func(c *chain) bool { return c.current || c.isCurrent() }
 	v.periodic = len(w.chains) > 0 && w.isVouchDue(at)
 	v.whole = !slices.ContainsFunc(chains, func(c *chain) bool { return !current(c) || c.givenUp })
-	if v.periodic && v.whole && w.Journal.latest().Feature(metadata.FeatureQueue) >= changesLevel {
+	if v.periodic && v.whole {
 		v.since = w.listedAll
 	}
 	all := v.periodic && v.since == 0

@@ -4,14 +4,9 @@ import (
 	"cmp"
 	"context"
 
-	"balsa/protocol/rules/queueing"
 	"balsa/server/archive/object"
 	"balsa/server/metadata"
 )
-
-// changesLevel is the level of queue.version from which the backup stores changes of the metadata.
-// Release 0.5 can read only full copies.
-const changesLevel = queueing.SourcesLevel
 
 const (
 	// objectCost is the cost of a request for a reader, in bytes. A series ends when its changes cost
@@ -25,9 +20,9 @@ const (
 // storedMetadata is the metadata that this node has stored without a break, as the controller.
 type storedMetadata struct {
 	image    *metadata.Image // nil: none
-	last     name           // its object
-	copyTime int64          // of the series' full copy
-	room     int64          // for further changes in the series; see objectCost
+	last     name            // its object
+	copyTime int64           // of the series' full copy
+	room     int64           // for further changes in the series; see objectCost
 	// after is the time of the last metadata that observe has seen. A copy with an earlier time would
 	// be hidden by it.
 	after int64
@@ -84,7 +79,7 @@ func (w *Writer) storeMetadata(ctx context.Context, at int64, inFull bool) error
 	}
 	n, parts := m.last, []object.Part(nil)
 	// The configs of brokers can change which topics are tiered.
-	if !inFull && unbroken && n.part != partAlone && metadata.SameBrokerConfigs(m.image, image) {
+	if !inFull && unbroken && metadata.SameBrokerConfigs(m.image, image) {
 		entry := metadata.Entry{Base: m.image.Version, Records: records}
 		parts = withTable(&changesTable{image.Version, topics, entry.Encode()}, nil)
 		n.time, n.part, m.room = at, n.part+1, m.room-objectCost-object.Size(parts)
@@ -103,12 +98,9 @@ func (w *Writer) storeMetadata(ctx context.Context, at int64, inFull bool) error
 	return nil
 }
 
-// fullCopy returns an object with a whole image.
+// fullCopy returns an object with a whole image. It keeps the exclusive queues, because later records
+// may refer to them.
 func (w *Writer) fullCopy(at int64, image *metadata.Image) (name, []object.Part) {
-	part := partFirst // it keeps the exclusive queues, because later records may refer to them
-	if image.Feature(metadata.FeatureQueue) < changesLevel {
-		part, image = partAlone, WithoutExclusive(image)
-	}
 	var tiered tieredTable
 	for id, t := range image.Topics {
 		if w.IsTiered(image, t) {
@@ -116,7 +108,7 @@ func (w *Writer) fullCopy(at int64, image *metadata.Image) (name, []object.Part)
 		}
 	}
 	parts := withTable(&metadataTable{image.BackupSnapshot()}, withTable(&tiered, nil))
-	return newName(at, w.Node, part, kindMetadata), parts
+	return newName(at, w.Node, partFirst, kindMetadata), parts
 }
 
 // topicChanges returns the topics that differ between two images, without exclusive queues.

@@ -10,7 +10,7 @@ import (
 type Service[Q, A any] uint8
 
 // The services of a broker. The numbers are sent to other brokers, so they never change, and the
-// number of a removed service is not used again. 0 and 255 belong to package raft. 5, 8, 9 and 60
+// number of a removed service is not used again. 0 and 255 belong to package raft. 5, 8, 9, 22 and 60
 // are retired. Numbers stay below 127, see enveloped.
 const (
 	Controller   = 1  // runs a controller request on the leader of the metadata
@@ -30,7 +30,6 @@ const (
 	Requests     = 18 // runs a Kafka request on behalf of a client of another broker
 	Extents      = 19 // tells which offsets the partitions have that a broker leads
 	InSync       = 21 // tells which followers are behind a broker, and confirms that others have caught up
-	Archive      = 22 // tells a broker's standing with the archive, and what it has backed up
 	ReadIndex    = 26 // tells the controller's version of the metadata, confirmed by a majority
 	Hearsay      = 27 // tells whom a broker hears, and what they lead, while release 0.5 runs
 	Relay        = 28 // passes a call on to a broker that the caller does not reach
@@ -43,7 +42,7 @@ const (
 	HistoryCopy   = 34 // returns a broker's history
 	Workers       = 35 // lists the clients of a broker that work for some share groups
 
-	ArchiveNews = 36 // as Archive, without the lists that the caller has
+	ArchiveNews = 36 // tells a broker's standing with the archive, and what it has backed up
 
 	Replies = 40 // passes direct replies of AMQP to their requesters
 	Holders = 41 // tells whether a connection or a consumer of AMQP still exists
@@ -110,7 +109,6 @@ var services = [...]rules{
 	Requests:     {"Requests", 5 * time.Minute, whole, callersMetadata},
 	Extents:      {"Extents", time.Second, small, liveProcess},
 	InSync:       {"InSync", time.Second, lists, liveProcess},
-	Archive:      {"Archive", time.Second, small, liveProcess},
 	ReadIndex:    {"ReadIndex", 3 * time.Second, small, fenced},
 	Hearsay:      {"Hearsay", time.Second, small, liveProcess},
 	Relay:        {"Relay", 5 * time.Minute, whole, fenced},
