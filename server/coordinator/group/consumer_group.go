@@ -182,7 +182,7 @@ func (l *Leader) consumerChange(g *consumerGroup) *consumerChange {
 	return &consumerChange{leader: l, group: g}
 }
 
-func (c *consumerChange) do(r consumerRecord) {
+func (c *consumerChange) do(r epochRecord[*consumerState]) {
 	g := c.group
 	id := r.member()
 	old := g.members[id]

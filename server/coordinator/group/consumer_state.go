@@ -1,19 +1,17 @@
 package group
 
 import (
-	"maps"
 	"slices"
 )
 
 // consumerState is the durable state of a group of the consumer protocol (KIP-848). It changes only
-// by consumerRecords. The Leader applies them when it decides, and State when they are committed,
+// by records. The Leader applies them when it decides, and State when they are committed,
 // so both go through the same states.
 type consumerState struct {
+	roster[consumerMember, topicID]
 	epoch       int32 // group epoch: grows with every change that requires a new assignment
 	targetEpoch int32 // group epoch for which target was computed
 	topicsHash  uint64
-	members     map[string]*consumerMember // by member id
-	target      map[string]assignment      // by member id
 }
 
 // firstEpoch is the epoch of a new group, as in Kafka. Its target assignment is empty.
@@ -21,14 +19,14 @@ const firstEpoch = 1
 
 func newConsumerState() *consumerState {
 	return &consumerState{
-		epoch: firstEpoch, targetEpoch: firstEpoch, members: map[string]*consumerMember{}, target: map[string]assignment{},
+		epoch: firstEpoch, targetEpoch: firstEpoch, roster: newRoster[consumerMember, topicID](),
 	}
 }
 
 // clone returns an independent copy. The copies share members and assignments, which are immutable.
 func (c *consumerState) clone() *consumerState {
 	copied := *c
-	copied.members, copied.target = maps.Clone(c.members), maps.Clone(c.target)
+	copied.roster = c.roster.clone()
 	return &copied
 }
 
@@ -122,8 +120,8 @@ func sameOptional(a, b *string) bool {
 }
 
 // records returns the records that build this state from nothing.
-func (c *consumerState) records(group string) []consumerRecord {
-	records := []consumerRecord{consumerGroupStored{group, c.epoch, c.targetEpoch, c.topicsHash}}
+func (c *consumerState) records(group string) []epochRecord[*consumerState] {
+	records := []epochRecord[*consumerState]{consumerGroupStored{group, c.epoch, c.targetEpoch, c.topicsHash}}
 	for _, m := range sorted(c.members) {
 		records = append(records,
 			consumerMemberStored{group, m.memberSubscription}, consumerAssignmentStored{group, m.id, m.memberAssignment})

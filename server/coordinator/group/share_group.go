@@ -102,7 +102,7 @@ type shareChange struct {
 
 func (l *Leader) shareChange(g *shareGroup) *shareChange { return &shareChange{leader: l, group: g} }
 
-func (c *shareChange) do(r shareRecord) {
+func (c *shareChange) do(r epochRecord[*shareState]) {
 	r.applyTo(c.group.shareState)
 	c.records = append(c.records, r)
 }

@@ -6,11 +6,32 @@ import (
 	"balsa/internal/wire"
 )
 
-// shareRecord is a record of a share group.
-type shareRecord interface {
-	record
-	// applyTo changes s, the state of the record's group.
-	applyTo(s *shareState)
+// The records about the members of a share group.
+type (
+	shareMemberStored     = memberStored[*shareState, shareSubscription]
+	shareTargetStored     = targetStored[*shareState, topicID]
+	shareAssignmentStored = assignmentStored[*shareState, shareAssignment]
+	shareMemberRemoved    = memberRemoved[*shareState]
+)
+
+func (*shareState) kinds() memberKinds {
+	return memberKinds{
+		recordShareMemberStored, recordShareTargetStored, recordShareAssignmentStored, recordShareMemberRemoved,
+	}
+}
+
+func (s *shareState) setAssignment(id string, a shareAssignment) {
+	s.editMember(id).shareAssignment = a
+}
+
+func (s shareSubscription) storeIn(state *shareState) { state.editMember(s.id).shareSubscription = s }
+func (s shareSubscription) memberID() string          { return s.id }
+
+func (s *shareSubscription) fields(f *wire.Fields) {
+	f.Str(&s.id)
+	f.Optional(&s.rackID)
+	clientFields(f, &s.client)
+	f.Strings(&s.topics)
 }
 
 // shareGroupStored sets the epochs of a share group, and creates the group if it does not exist.
@@ -19,32 +40,6 @@ type shareGroupStored struct {
 	epoch       int32
 	targetEpoch int32
 	topicsHash  uint64
-}
-
-// shareMemberStored sets the subscription of a member, and adds the member if it is new.
-type shareMemberStored struct {
-	group        string
-	subscription shareSubscription
-}
-
-// shareTargetStored sets the target assignment of a member.
-type shareTargetStored struct {
-	group  string
-	id     string
-	target assignment
-}
-
-// shareAssignmentStored sets the current assignment of a member.
-type shareAssignmentStored struct {
-	group      string
-	id         string
-	assignment shareAssignment
-}
-
-// shareMemberRemoved removes a member.
-type shareMemberRemoved struct {
-	group string
-	id    string
 }
 
 // sharePartitionsMoved sets the state of share partitions.
@@ -59,30 +54,10 @@ func (r shareGroupStored) applyTo(s *shareState) {
 	s.epoch, s.targetEpoch, s.topicsHash = r.epoch, r.targetEpoch, r.topicsHash
 }
 
-func (r shareMemberStored) applyTo(s *shareState) {
-	m := shareMember{shareSubscription: r.subscription}
-	if old := s.members[r.subscription.id]; old != nil {
-		m.shareAssignment = old.shareAssignment
-	}
-	s.members[r.subscription.id] = &m
-}
-
-func (r shareTargetStored) applyTo(s *shareState) {
-	setTarget(s.target, r.id, r.target)
-}
-
-func (r shareAssignmentStored) applyTo(s *shareState) {
-	if old := s.members[r.id]; old != nil {
-		s.members[r.id] = &shareMember{shareSubscription: old.shareSubscription, shareAssignment: r.assignment}
-	}
-}
-
-func (r shareMemberRemoved) applyTo(s *shareState) {
-	delete(s.members, r.id)
-	delete(s.target, r.id)
-}
-
 func (r sharePartitionsMoved) applyTo(s *shareState) { s.movePartitions(r.partitions, r.to) }
+
+func (r shareGroupStored) member() string     { return "" }
+func (r sharePartitionsMoved) member() string { return "" }
 
 func (r shareGroupStored) apply(s *State) {
 	g := s.obtain(r.group)
@@ -92,21 +67,10 @@ func (r shareGroupStored) apply(s *State) {
 	r.applyTo(g.share)
 }
 
-func (r shareMemberStored) apply(s *State)     { s.applyShare(r.group, r) }
-func (r shareTargetStored) apply(s *State)     { s.applyShare(r.group, r) }
-func (r shareAssignmentStored) apply(s *State) { s.applyShare(r.group, r) }
-func (r shareMemberRemoved) apply(s *State)    { s.applyShare(r.group, r) }
-
 func (r sharePartitionsMoved) apply(s *State) {
-	s.applyShare(r.group, r)
+	applyIn(s, r.group, r.applyTo)
 	s.indexReader(r.group, r.partitions)
 	s.metadata = max(s.metadata, r.metadata)
-}
-
-func (s *State) applyShare(group string, r shareRecord) {
-	if g := s.groups[group]; g != nil && g.share != nil {
-		r.applyTo(g.share)
-	}
 }
 
 func (r shareGroupStored) fields(f *wire.Fields) record {
@@ -114,38 +78,6 @@ func (r shareGroupStored) fields(f *wire.Fields) record {
 	wire.Int(f, &r.epoch)
 	wire.Int(f, &r.targetEpoch)
 	wire.Fixed64(f, &r.topicsHash)
-	return result(f, r)
-}
-
-func (r shareMemberStored) fields(f *wire.Fields) record {
-	head(f, recordShareMemberStored, &r.group)
-	s := &r.subscription
-	f.Str(&s.id)
-	f.Optional(&s.rackID)
-	clientFields(f, &s.client)
-	f.Strings(&s.topics)
-	return result(f, r)
-}
-
-func (r shareTargetStored) fields(f *wire.Fields) record {
-	head(f, recordShareTargetStored, &r.group)
-	f.Str(&r.id)
-	byTopic().set(f, &r.target)
-	return result(f, r)
-}
-
-func (r shareAssignmentStored) fields(f *wire.Fields) record {
-	head(f, recordShareAssignmentStored, &r.group)
-	f.Str(&r.id)
-	wire.Int(f, &r.assignment.epoch)
-	wire.Int(f, &r.assignment.previousEpoch)
-	byTopic().set(f, &r.assignment.assigned)
-	return result(f, r)
-}
-
-func (r shareMemberRemoved) fields(f *wire.Fields) record {
-	head(f, recordShareMemberRemoved, &r.group)
-	f.Str(&r.id)
 	return result(f, r)
 }
 

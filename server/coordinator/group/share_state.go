@@ -1,18 +1,16 @@
 package group
 
 import (
-	"maps"
 	"slices"
 )
 
 // shareState is the durable state of a share group (KIP-932). Like consumerState it changes only by
 // records, which the Leader and State apply in the same way.
 type shareState struct {
+	roster[shareMember, topicID]
 	epoch       int32 // group epoch: grows with every change that requires a new assignment
 	targetEpoch int32 // group epoch for which target was computed
 	topicsHash  uint64
-	members     map[string]*shareMember          // by member id
-	target      map[string]assignment            // by member id
 	partitions  [sharePartitionStates]assignment // by state, without shareAbsent
 }
 
@@ -55,13 +53,13 @@ type shareAssignment struct {
 }
 
 func newShareState() *shareState {
-	return &shareState{epoch: firstEpoch, targetEpoch: firstEpoch, members: map[string]*shareMember{}, target: map[string]assignment{}}
+	return &shareState{epoch: firstEpoch, targetEpoch: firstEpoch, roster: newRoster[shareMember, topicID]()}
 }
 
 // clone returns an independent copy. The copies share members and assignments, which are immutable.
 func (s *shareState) clone() *shareState {
 	copied := *s
-	copied.members, copied.target = maps.Clone(s.members), maps.Clone(s.target)
+	copied.roster = s.roster.clone()
 	return &copied
 }
 

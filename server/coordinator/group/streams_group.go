@@ -214,7 +214,7 @@ func (l *Leader) streamsChange(g *streamsGroup) *streamsChange {
 	return &streamsChange{leader: l, group: g}
 }
 
-func (c *streamsChange) do(r streamsRecord) {
+func (c *streamsChange) do(r epochRecord[*streamsState]) {
 	g, id := c.group, r.member()
 	old := g.members[id]
 	if old != nil {

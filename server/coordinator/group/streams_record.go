@@ -5,13 +5,41 @@ import (
 	"balsa/server/coordinator/streams"
 )
 
-// streamsRecord is a record of a streams group.
-type streamsRecord interface {
-	record
-	// applyTo changes s, the state of the record's group.
-	applyTo(s *streamsState)
-	// member returns the id of the member whose tasks may change; "" if there is none.
-	member() string
+// The records about the members of a streams group.
+type (
+	streamsMemberStored     = memberStored[*streamsState, streamsSubscription]
+	streamsTargetStored     = targetStored[*streamsState, taskKind]
+	streamsAssignmentStored = assignmentStored[*streamsState, heldAssignment[taskKind]]
+	streamsMemberRemoved    = memberRemoved[*streamsState]
+)
+
+func (*streamsState) kinds() memberKinds {
+	return memberKinds{
+		recordStreamsMemberStored, recordStreamsTargetStored, recordStreamsAssignmentStored, recordStreamsMemberRemoved,
+	}
+}
+
+func (s *streamsState) setAssignment(id string, a heldAssignment[taskKind]) {
+	s.editMember(id).heldAssignment = a
+}
+
+func (s streamsSubscription) storeIn(state *streamsState) {
+	state.editMember(s.id).streamsSubscription = s
+}
+func (s streamsSubscription) memberID() string { return s.id }
+
+func (s *streamsSubscription) fields(f *wire.Fields) {
+	f.Str(&s.id)
+	f.Optional(&s.rackID)
+	clientFields(f, &s.client)
+	wire.Int(f, &s.rebalanceTimeout)
+	wire.Int(f, &s.topologyEpoch)
+	f.Str(&s.process)
+	wire.Pointer(f, &s.endpoint, func(e *streamsEndpoint) {
+		f.Str(&e.host)
+		wire.Uint(f, &e.port)
+	})
+	f.StringMap(&s.tags)
 }
 
 // streamsGroupStored sets the epochs of a streams group. It creates the group, or turns an empty
@@ -27,64 +55,11 @@ type streamsTopologyStored struct {
 	topology *streams.Topology
 }
 
-// streamsMemberStored sets the subscription of a member, and adds the member if it is new.
-type streamsMemberStored struct {
-	group        string
-	subscription streamsSubscription
-}
-
-// streamsTargetStored sets the target assignment of a member.
-type streamsTargetStored struct {
-	group  string
-	id     string
-	target taskSet
-}
-
-// streamsAssignmentStored sets the current assignment of a member.
-type streamsAssignmentStored struct {
-	group      string
-	id         string
-	assignment heldAssignment[taskKind]
-}
-
-// streamsMemberRemoved removes a member.
-type streamsMemberRemoved struct {
-	group string
-	id    string
-}
-
 func (r streamsGroupStored) applyTo(s *streamsState)    { s.streamsEpochs = r.epochs }
 func (r streamsTopologyStored) applyTo(s *streamsState) { s.topology = r.topology }
 
-func (r streamsMemberStored) applyTo(s *streamsState) {
-	m := streamsMember{streamsSubscription: r.subscription}
-	if old := s.members[r.subscription.id]; old != nil {
-		m.heldAssignment = old.heldAssignment
-	}
-	s.members[r.subscription.id] = &m
-}
-
-func (r streamsTargetStored) applyTo(s *streamsState) {
-	setTarget(s.target, r.id, r.target)
-}
-
-func (r streamsAssignmentStored) applyTo(s *streamsState) {
-	if old := s.members[r.id]; old != nil {
-		s.members[r.id] = &streamsMember{streamsSubscription: old.streamsSubscription, heldAssignment: r.assignment}
-	}
-}
-
-func (r streamsMemberRemoved) applyTo(s *streamsState) {
-	delete(s.members, r.id)
-	delete(s.target, r.id)
-}
-
-func (r streamsGroupStored) member() string      { return "" }
-func (r streamsTopologyStored) member() string   { return "" }
-func (r streamsMemberStored) member() string     { return r.subscription.id }
-func (r streamsTargetStored) member() string     { return "" }
-func (r streamsAssignmentStored) member() string { return r.id }
-func (r streamsMemberRemoved) member() string    { return r.id }
+func (r streamsGroupStored) member() string    { return "" }
+func (r streamsTopologyStored) member() string { return "" }
 
 func (r streamsGroupStored) apply(s *State) {
 	g := s.obtain(r.group)
@@ -95,17 +70,7 @@ func (r streamsGroupStored) apply(s *State) {
 	r.applyTo(g.streams)
 }
 
-func (r streamsTopologyStored) apply(s *State)   { s.applyStreams(r.group, r) }
-func (r streamsMemberStored) apply(s *State)     { s.applyStreams(r.group, r) }
-func (r streamsTargetStored) apply(s *State)     { s.applyStreams(r.group, r) }
-func (r streamsAssignmentStored) apply(s *State) { s.applyStreams(r.group, r) }
-func (r streamsMemberRemoved) apply(s *State)    { s.applyStreams(r.group, r) }
-
-func (s *State) applyStreams(group string, r streamsRecord) {
-	if g := s.groups[group]; g != nil && g.streams != nil {
-		r.applyTo(g.streams)
-	}
-}
+func (r streamsTopologyStored) apply(s *State) { applyIn(s, r.group, r.applyTo) }
 
 func (r streamsGroupStored) fields(f *wire.Fields) record {
 	head(f, recordStreamsGroupStored, &r.group)
@@ -143,41 +108,4 @@ func internalTopicsFields(f *wire.Fields, topics *[]streams.InternalTopic) {
 		wire.Int(f, &t.ReplicationFactor)
 		f.StringMap(&t.Configs)
 	})
-}
-
-func (r streamsMemberStored) fields(f *wire.Fields) record {
-	head(f, recordStreamsMemberStored, &r.group)
-	s := &r.subscription
-	f.Str(&s.id)
-	f.Optional(&s.rackID)
-	clientFields(f, &s.client)
-	wire.Int(f, &s.rebalanceTimeout)
-	wire.Int(f, &s.topologyEpoch)
-	f.Str(&s.process)
-	wire.Pointer(f, &s.endpoint, func(e *streamsEndpoint) {
-		f.Str(&e.host)
-		wire.Uint(f, &e.port)
-	})
-	f.StringMap(&s.tags)
-	return result(f, r)
-}
-
-func (r streamsTargetStored) fields(f *wire.Fields) record {
-	head(f, recordStreamsTargetStored, &r.group)
-	f.Str(&r.id)
-	byTask().set(f, &r.target)
-	return result(f, r)
-}
-
-func (r streamsAssignmentStored) fields(f *wire.Fields) record {
-	head(f, recordStreamsAssignmentStored, &r.group)
-	f.Str(&r.id)
-	byTask().assignment(f, &r.assignment)
-	return result(f, r)
-}
-
-func (r streamsMemberRemoved) fields(f *wire.Fields) record {
-	head(f, recordStreamsMemberRemoved, &r.group)
-	f.Str(&r.id)
-	return result(f, r)
 }

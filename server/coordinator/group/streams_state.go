@@ -12,10 +12,9 @@ import (
 // Streams application. Like consumerState it changes only by records, which the Leader and State
 // apply in the same way.
 type streamsState struct {
+	roster[streamsMember, taskKind]
 	streamsEpochs
 	topology *streams.Topology // from the first member that joined; nil until it is stored
-	members  map[string]*streamsMember
-	target   map[string]taskSet // by member id
 }
 
 // streamsEpochs holds the epochs of a streams group and the inputs of its assignment.
@@ -81,8 +80,7 @@ type streamsEndpoint struct {
 func newStreamsState() *streamsState {
 	return &streamsState{
 		streamsEpochs: streamsEpochs{epoch: firstEpoch, targetEpoch: firstEpoch, validated: noTopology},
-		members:       map[string]*streamsMember{},
-		target:        map[string]taskSet{},
+		roster:        newRoster[streamsMember, taskKind](),
 	}
 }
 
@@ -90,7 +88,7 @@ func newStreamsState() *streamsState {
 // are immutable.
 func (s *streamsState) clone() *streamsState {
 	copied := *s
-	copied.members, copied.target = maps.Clone(s.members), maps.Clone(s.target)
+	copied.roster = s.roster.clone()
 	return &copied
 }
 
