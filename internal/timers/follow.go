@@ -18,8 +18,8 @@ const ClientRetry = 10 * time.Second
 const ProducerRetry = 10 * time.Minute
 
 // FollowLeader calls ask until it returns false. Each call must look the leader up again, and
-// returns true if there is none or it has moved. FollowLeader gives up when timeout has passed or
-// ctx ends. Then the outcome of the last call stands.
+// returns true if there is none, it has moved, or it is not ready. FollowLeader gives up when timeout
+// has passed or ctx ends. Then the outcome of the last call stands.
 //
 // ask is called at least once. timeout does not interrupt a call: only a deadline of ctx can.
 func FollowLeader(ctx context.Context, timeout time.Duration, ask func() (moved bool)) {

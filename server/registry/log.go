@@ -161,20 +161,19 @@ func (r *replica) catchUp(ctx context.Context) error {
 // an id twice.
 var errUnreadable = errors.New("this node cannot read an entry, which a later release may have written")
 
-// retry repeats an attempt until it succeeds or ctx ends. It returns the last error that names a cause.
+// retry repeats an attempt until it succeeds, fails for good, or ctx ends. It returns the last error
+// that names a cause.
 func retry(ctx context.Context, attempt func() error) (cause error) {
-	for {
+	timers.FollowLeader(ctx, logTimeout, func() bool {
 		err := attempt()
-		if err == nil || errors.Is(err, errUnreadable) {
-			return err
-		}
-		if cause == nil || ctx.Err() == nil {
+		code, refused := errors.AsType[*kerr.Error](err)
+		again := err != nil && !errors.Is(err, errUnreadable) && (!refused || code.Retriable)
+		if !again || cause == nil || ctx.Err() == nil {
 			cause = err
 		}
-		if !timers.Sleep(ctx, timers.RetryPause) {
-			return cause
-		}
-	}
+		return again
+	})
+	return cause
 }
 
 func unavailable(cause error) error {

@@ -3,7 +3,6 @@ package registry
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,6 +11,7 @@ import (
 	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/log/batch"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/bounds"
 	"balsa/protocol/rules/recoveryplan"
 	"balsa/protocol/rules/registering"
@@ -151,15 +151,7 @@ func (r *replica) produce(ctx context.Context, value []byte) (offset int64, err 
 		return 0, errNoPartition
 	}
 	answer := &resp.Topics[0].Partitions[0]
-	return answer.BaseOffset, kafkaError(answer.ErrorCode, answer.ErrorMessage)
-}
-
-// kafkaError returns the error of a code. The broker's message says more than the code's.
-func kafkaError(code int16, message *string) error {
-	if code != 0 && message != nil {
-		return errors.New(*message)
-	}
-	return kerr.ErrorForCode(code)
+	return answer.BaseOffset, kafkaerr.FromCode(answer.ErrorCode, answer.ErrorMessage)
 }
 
 // createTopic creates the log for the first change.
@@ -174,7 +166,7 @@ func (r *replica) createTopic(ctx context.Context) error {
 	create.Topics[0].UnknownTags.Set(tagged.ByRegistry, nil)
 	created, err := create.RequestWith(ctx, r.config.Client)
 	if err == nil && len(created.Topics) == 1 && created.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
-		err = kafkaError(created.Topics[0].ErrorCode, created.Topics[0].ErrorMessage)
+		err = kafkaerr.FromCode(created.Topics[0].ErrorCode, created.Topics[0].ErrorMessage)
 	}
 	if err != nil {
 		return unavailable(err)

@@ -11,9 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/log/batch"
+	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/recoveryplan"
 )
 
@@ -93,6 +95,25 @@ func TestWithoutLeader(t *testing.T) {
 		wantAnswer(t, get(t, r, "/subjects/b/versions/latest"), "503 ")
 		wantAnswer(t, register(t, r, "a", 2), "503 ")
 	})
+}
+
+func TestOnlyErrorsThatMayPassAreRepeated(t *testing.T) {
+	for code, repeats := range map[*kerr.Error]bool{kerr.NotLeaderForPartition: true, kerr.MessageTooLarge: false} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster, writes := newFakeLog(), 0
+			cluster.fault = func(req kmsg.Request) (before, after error) {
+				if req.Key() != kmsg.Produce.Int16() {
+					return nil, nil
+				}
+				writes++
+				return kafkaerr.FromCode(code.Code, new("the reason")), nil
+			}
+			got := register(t, cluster.node(), "a", 1)
+			if !strings.HasPrefix(got, "503 ") || !strings.Contains(got, "the reason") || writes > 1 != repeats {
+				t.Errorf("%s: %s after %d writes", code.Message, got, writes)
+			}
+		})
+	}
 }
 
 func TestUnknownEntryIsNotSkipped(t *testing.T) {

@@ -136,12 +136,11 @@ const (
 	// restarted needs a moment, and the leader of an idle group notices it only when it next tries
 	// to reach it.
 	catchUpTimeout = 6 * time.Second
-	electionRetry  = 50 * time.Millisecond
 )
 
 // elect hands over the groups that this node leads to their preferred leaders, even if a transfer
 // failed recently. It returns the groups that stayed.
-func (b *balancer) elect(ctx context.Context, groups []raft.GroupID) []raft.GroupID {
+func (b *balancer) elect(ctx context.Context, groups []raft.GroupID) (stayed []raft.GroupID) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	b.mu.Lock()
@@ -149,12 +148,11 @@ func (b *balancer) elect(ctx context.Context, groups []raft.GroupID) []raft.Grou
 		delete(b.failed, id) // an administrator's request overrides the pause
 	}
 	b.mu.Unlock()
-	for {
-		stayed := b.electOnce(ctx, groups)
-		if len(stayed) == 0 || !timers.Sleep(ctx, electionRetry) {
-			return stayed
-		}
-	}
+	timers.FollowLeader(ctx, catchUpTimeout, func() bool {
+		stayed = b.electOnce(ctx, groups)
+		return len(stayed) > 0
+	})
+	return stayed
 }
 
 func (b *balancer) electOnce(ctx context.Context, groups []raft.GroupID) []raft.GroupID {

@@ -18,7 +18,6 @@ import (
 const (
 	// A step that needs leaders is repeated for settleTimeout, because elections may be under way.
 	settleTimeout = time.Minute
-	settlePause   = 200 * time.Millisecond
 )
 
 // serveCommand answers `balsa cluster recover`.
@@ -185,10 +184,7 @@ func (n *node) atLeaders(ctx context.Context, p *plan, wanted func(raft.GroupID)
 }
 
 // settle calls f until it succeeds, for at most settleTimeout. It returns the last error.
-func settle(ctx context.Context, f func() error) error {
-	for began := time.Now(); ; {
-		if err := f(); err == nil || time.Since(began) > settleTimeout || !timers.Sleep(ctx, settlePause) {
-			return err
-		}
-	}
+func settle(ctx context.Context, f func() error) (err error) {
+	timers.FollowLeader(ctx, settleTimeout, func() bool { err = f(); return err != nil })
+	return err
 }

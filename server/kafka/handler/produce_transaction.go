@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/timers"
 	"balsa/log/batch"
 	"balsa/server/metadata"
 	"balsa/server/partition"
@@ -22,10 +23,8 @@ const (
 	implicitProduceVersion  = 12
 
 	// The previous transaction may still be completing when the first batch of the next one
-	// arrives. Then the coordinator is asked again after concurrentRetry, for up to
-	// concurrentRetryMax, before the client has to retry (add.partitions.to.txn.retry.backoff.ms
-	// and its maximum).
-	concurrentRetry    = 20 * time.Millisecond
+	// arrives. Then the coordinator is asked again for up to concurrentRetryMax, before the client
+	// has to retry (add.partitions.to.txn.retry.backoff.max.ms).
 	concurrentRetryMax = 100 * time.Millisecond
 )
 
@@ -158,7 +157,7 @@ func (p *producing) addPartitions(ctx context.Context, h batch.Header, partition
 	for i := range left {
 		left[i] = i
 	}
-	for begun := time.Now(); ; {
+	timers.FollowLeader(ctx, concurrentRetryMax, func() bool {
 		asked := make([]metadata.TopicPartition, len(left))
 		for k, i := range left {
 			asked[k] = partitions[i]
@@ -172,15 +171,10 @@ func (p *producing) addPartitions(ctx context.Context, h batch.Header, partition
 				again = append(again, i)
 			}
 		}
-		if left = again; len(left) == 0 || time.Since(begun) >= concurrentRetryMax {
-			return errs
-		}
-		select {
-		case <-time.After(concurrentRetry):
-		case <-ctx.Done():
-			return errs
-		}
-	}
+		left = again
+		return len(left) > 0
+	})
+	return errs
 }
 
 // verificationError converts a coordinator's error to one that producers of this version handle

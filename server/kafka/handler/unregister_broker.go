@@ -13,13 +13,9 @@ import (
 	"balsa/raft"
 )
 
-const (
-	// leaveTimeout bounds the wait until a broker has left the metadata group. The request has no
-	// timeout of its own, and clients commonly give up after 10 s.
-	leaveTimeout = 7 * time.Second
-	// leaveInterval is how often the leader of the group is asked meanwhile.
-	leaveInterval = 50 * time.Millisecond
-)
+// leaveTimeout bounds the wait until a broker has left the metadata group. The request has no
+// timeout of its own, and clients commonly give up after 10 s.
+const leaveTimeout = 7 * time.Second
 
 // unregisterBroker answers UnregisterBroker: it removes a broker from the cluster's metadata, and
 // waits until the broker has left the metadata group. Before that the cluster survives fewer
@@ -49,8 +45,8 @@ func (b *Broker) awaitLeave(ctx context.Context, id raft.NodeID) (waited bool, e
 	defer cancel()
 	// A leader tells its latest membership, which the next leader may lack. That membership is
 	// committed when the log that the leader had at the time is committed.
-	epoch, end := int32(0), int64(-1)
-	for {
+	epoch, end, left := int32(0), int64(-1), false
+	timers.FollowLeader(ctx, leaveTimeout, func() bool {
 		state, err := b.Quorum.DescribeQuorum(ctx)
 		switch {
 		case err != nil: // an election may be under way
@@ -60,15 +56,15 @@ func (b *Broker) awaitLeave(ctx context.Context, id raft.NodeID) (waited bool, e
 			if leader := state.member(state.Leader); leader != nil && (end < 0 || state.Epoch != epoch) {
 				epoch, end = state.Epoch, leader.LogEnd
 			}
-			if end >= 0 && state.Epoch == epoch && state.HighWatermark >= end {
-				return waited, nil
-			}
+			left = end >= 0 && state.Epoch == epoch && state.HighWatermark >= end
 		}
-		if !timers.Sleep(ctx, leaveInterval) {
-			return waited, fmt.Errorf("%w: node %d is unregistered, but may still vote on the metadata: "+
-				"keep the other nodes running, and repeat the request", kerr.RequestTimedOut, id)
-		}
+		return !left
+	})
+	if !left {
+		return waited, fmt.Errorf("%w: node %d is unregistered, but may still vote on the metadata: "+
+			"keep the other nodes running, and repeat the request", kerr.RequestTimedOut, id)
 	}
+	return waited, nil
 }
 
 // member returns a member of the group, or nil.
