@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"uuid"
 
 	"balsa/protocol/rules/queueing"
-	"balsa/server/sqs/wire"
 )
 
 // The account and region in URLs and ARNs. Clients need some, balsa has none.
@@ -57,5 +57,5 @@ func queueURL(r *http.Request, queue string) string {
 
 // messageID returns the id of a message: a UUID that is the same at each delivery, on every node.
 func messageID(topic [16]byte, partition int32, offset int64) string {
-	return wire.FormatUUID(queueing.MessageID(topic, partition, offset))
+	return uuid.UUID(queueing.MessageID(topic, partition, offset)).String()
 }

@@ -1,12 +1,11 @@
 package wire
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"net/http"
 	"reflect"
 	"strconv"
 	"strings"
+	"uuid"
 )
 
 // requests has the description of each action's request, by the name of the action.
@@ -83,7 +82,10 @@ type Call struct {
 // requests to the URL of the queue.
 func Decode(r *http.Request, body []byte) (*Call, error) {
 	target, contentType := r.Header.Get("X-Amz-Target"), r.Header.Get("Content-Type")
-	c := &Call{RequestID: newRequestID(), json: target != "" || strings.HasPrefix(contentType, "application/x-amz-json")}
+	c := &Call{
+		RequestID: uuid.NewV4().String(),
+		json:      target != "" || strings.HasPrefix(contentType, "application/x-amz-json"),
+	}
 	if c.json {
 		return c, c.decodeJSON(r, strings.TrimPrefix(target, "AmazonSQS."), body)
 	}
@@ -186,24 +188,4 @@ func (c *Call) write(w http.ResponseWriter, status int, body []byte) {
 	header.Set("X-Amzn-Requestid", c.RequestID)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // a client that has gone needs no answer
-}
-
-// newRequestID returns a random UUID.
-func newRequestID() string {
-	var id [16]byte
-	_, _ = rand.Read(id[:]) // never fails
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
-	return FormatUUID(id)
-}
-
-// FormatUUID writes a UUID in the usual way.
-func FormatUUID(id [16]byte) string {
-	text := make([]byte, 0, 36)
-	for i, part := range [][]byte{id[:4], id[4:6], id[6:8], id[8:10], id[10:]} {
-		if i > 0 {
-			text = append(text, '-')
-		}
-		text = hex.AppendEncode(text, part)
-	}
-	return string(text)
 }

@@ -37,10 +37,19 @@ func TestDecodeRefusesWithItsErrors(t *testing.T) {
 		{"ListQueues", `{"MaxResults": "ten"}`, SerializationException, "The request is malformed: MaxResults: STRING_VALUE can not be converted to an Integer."},
 		{"ListQueues", `{"NextToken": 1}`, SerializationException, "The request is malformed: NextToken: NUMBER_VALUE can not be converted to a String."},
 		{"ListQueues", `{"NextToken": []}`, SerializationException, "The request is malformed: NextToken: Start of list found where not expected."},
-		{"ListQueues", `{"NextToken": }`, SerializationException, "The request is malformed: NextToken: is not valid JSON."},
-		{"ListQueues", `{"MaxResults": 01}`, SerializationException, "The request is malformed: MaxResults: is not valid JSON."},
+		{
+			"ListQueues", `{"NextToken": }`, SerializationException,
+			"The request is malformed: NextToken: is not valid JSON in UTF-8.",
+		},
+		{
+			"ListQueues", `{"MaxResults": 01}`, SerializationException,
+			"The request is malformed: is not valid JSON in UTF-8.",
+		},
 		{"UntagQueue", `{"TagKeys": "a"}`, SerializationException, "The request is malformed: TagKeys: STRING_VALUE can not be converted to a List."},
-		{"ListQueues", `{"NextToken": "\ud800"}`, SerializationException, "The request is malformed: NextToken: has an invalid escape in a string."},
+		{
+			"ListQueues", `{"NextToken": "\ud800"}`, SerializationException,
+			"The request is malformed: NextToken: is not valid JSON in UTF-8.",
+		},
 		{"ListQueues", `{"x": ` + strings.Repeat("[", 40) + strings.Repeat("]", 40) + `}`, SerializationException, "The request is malformed: x: is nested too deep."},
 		{"SendMessage", `{"QueueUrl":"q"}`, MissingParameter, "The request must contain the parameter MessageBody."},
 		{"SendMessage", `{"QueueUrl":"q","MessageBody":""}`, MissingParameter, "The request must contain the parameter MessageBody."},

@@ -21,7 +21,11 @@ func FuzzDecodeJSON(f *testing.F) {
 	f.Fuzz(func(t *testing.T, target string, body []byte) {
 		r := httptest.NewRequest(http.MethodPost, "/", nil)
 		r.Header.Set("X-Amz-Target", target)
+		sent := string(body)
 		call, err := Decode(r, body)
+		if string(body) != sent {
+			t.Fatalf("the body was changed to %q", body)
+		}
 		checkCall(t, call, err)
 		if err != nil {
 			return

@@ -1,171 +1,158 @@
 package wire
 
 import (
+	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"reflect"
-	"strconv"
-	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+	"sync"
 )
 
 // maxDepth bounds lists and objects in one another, in members that no action has.
 const maxDepth = 32
 
-// jsonReader reads a JSON document into a request. It knows the description of the request, so it
-// needs one pass, copies texts once, and names the parameter that is wrong.
+// jsonReader reads a JSON document into a request. Unlike json.Unmarshal, it bounds lists and maps,
+// takes numbers as strings too, and refuses a value with SQS's words.
 type jsonReader struct {
-	data []byte
-	at   int // the next byte
+	jsontext.Decoder
+
+	body     bytes.Buffer // the Decoder reads it without a copy
+	unquoted []byte
 }
 
-var errSyntax = errors.New("is not valid JSON")
+var jsonReaders = sync.Pool{New: func() any { return new(jsonReader) }}
+
+var errSyntax = errors.New("is not valid JSON in UTF-8")
 
 // readJSON reads a document that is one object into v. Members that v lacks are ignored.
 func readJSON(data []byte, s *structure, v reflect.Value) error {
-	r := &jsonReader{data: data}
-	if r.next() != '{' {
+	r := jsonReaders.Get().(*jsonReader)
+	defer func() {
+		r.reset(nil)
+		jsonReaders.Put(r)
+	}()
+	if r.reset(data); r.PeekKind() != '{' {
 		return errors.New("the body is not a JSON object")
 	}
-	if err := r.structure(s, v); err != nil {
+	if err := r.value(v, s); err != nil {
 		return err
 	}
-	if r.next(); r.at < len(r.data) {
-		return fmt.Errorf("the body goes on after the JSON object, at byte %d", r.at)
+	if rest := bytes.TrimLeft(data[r.InputOffset():], " \t\r\n"); len(rest) > 0 {
+		return fmt.Errorf("the body goes on after the JSON object, at byte %d", len(data)-len(rest))
 	}
 	return nil
 }
 
-// next skips white space and returns the next byte without taking it, or 0 at the end.
-func (r *jsonReader) next() byte {
-	for ; r.at < len(r.data); r.at++ {
-		if c := r.data[r.at]; c != ' ' && c != '\n' && c != '\t' && c != '\r' {
-			return c
-		}
-	}
-	return 0
+func (r *jsonReader) reset(data []byte) {
+	r.body = *bytes.NewBuffer(data)
+	r.Reset(&r.body, jsontext.AllowDuplicateNames(true))
 }
 
-// take skips white space and takes a byte, if it is the next one.
-func (r *jsonReader) take(c byte) bool {
-	if r.next() != c || r.at == len(r.data) {
-		return false
+// next reads a token. The text of a string or a number is valid until the next call. Token.String
+// would allocate a text with escapes twice.
+func (r *jsonReader) next() (kind jsontext.Kind, text []byte, err error) {
+	if kind = r.PeekKind(); kind != '"' && kind != '0' {
+		_, err = r.ReadToken()
+		return kind, nil, err
 	}
-	r.at++
-	return true
-}
-
-// object reads an object. It calls member for each name, which must read the value.
-func (r *jsonReader) object(member func(name string) error) error {
-	if !r.take('{') {
-		return r.wrongType("a Map")
+	if text, err = r.ReadValue(); err != nil || kind == '0' {
+		return kind, text, err
 	}
-	if r.take('}') {
-		return nil
+	if bytes.IndexByte(text, '\\') < 0 {
+		return kind, text[1 : len(text)-1], nil
 	}
-	for {
-		if r.next() != '"' {
-			return errSyntax
-		}
-		name, err := r.text()
-		if err != nil {
-			return err
-		}
-		if !r.take(':') {
-			return errSyntax
-		}
-		if err := member(name); err != nil {
-			return fmt.Errorf("%.100s: %w", name, err)
-		}
-		if r.take('}') {
-			return nil
-		}
-		if !r.take(',') {
-			return errSyntax
-		}
-	}
-}
-
-// array reads an array. It calls element for each element, which must read it.
-func (r *jsonReader) array(element func() error) error {
-	if !r.take('[') {
-		return r.wrongType("a List")
-	}
-	if r.take(']') {
-		return nil
-	}
-	for {
-		if err := element(); err != nil {
-			return err
-		}
-		if r.take(']') {
-			return nil
-		}
-		if !r.take(',') {
-			return errSyntax
-		}
-	}
-}
-
-func (r *jsonReader) structure(s *structure, v reflect.Value) error {
-	return r.object(func(name string) error {
-		for i := range s.fields {
-			if f := &s.fields[i]; f.json == name {
-				return r.value(v.Field(f.index), f.element)
-			}
-		}
-		return r.skip(maxDepth)
-	})
+	r.unquoted, err = jsontext.AppendUnquote(r.unquoted[:0], text)
+	return kind, r.unquoted, err
 }
 
 // value reads a value into a field. null leaves it as it is.
 func (r *jsonReader) value(v reflect.Value, element *structure) error {
-	switch kind := v.Kind(); {
-	case r.next() == 'n':
-		return r.skip(0)
-	case kind == reflect.Struct:
-		return r.structure(element, v)
-	case kind == reflect.Map:
-		return r.table(v, element)
-	case kind == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
-		return r.list(v, element)
-	case r.next() == '"':
-		text, err := r.text()
-		if err != nil {
-			return err
-		}
-		return setText(v, text)
-	case kind != reflect.Pointer:
-		return r.wrongType("a String")
-	case r.next() != '-' && (r.next() < '0' || r.next() > '9'):
-		return r.wrongType("an Integer")
-	}
-	number, err := r.word()
+	found, text, err := r.next()
 	if err != nil {
+		return errSyntax
+	}
+	wanted := "a String"
+	switch kind := v.Kind(); {
+	case found == 'n':
+		return nil
+	case kind == reflect.Struct, kind == reflect.Map:
+		if wanted = "a Map"; found == '{' {
+			return r.object(v, element)
+		}
+	case kind == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
+		if wanted = "a List"; found == '[' {
+			return r.list(v, element)
+		}
+	case found == '"', found == '0' && kind == reflect.Pointer:
+		return setText(v, string(text))
+	case kind == reflect.Pointer:
+		wanted = "an Integer"
+	}
+	return wrongType(found, wanted)
+}
+
+// wrongType returns SQS's error for a value of another type than the wanted one.
+func wrongType(found jsontext.Kind, wanted string) error {
+	name := map[jsontext.Kind]string{
+		'{': "structure or map", '[': "list", '"': "STRING", 't': "TRUE", 'f': "FALSE", '0': "NUMBER",
+	}[found]
+	if found == '{' || found == '[' {
+		return fmt.Errorf("Start of %s found where not expected", name) //nolint:staticcheck // SQS's words
+	}
+	return fmt.Errorf("%s_VALUE can not be converted to %s", name, wanted)
+}
+
+// object reads the rest of an object into a struct or a map.
+func (r *jsonReader) object(v reflect.Value, s *structure) error {
+	if v.Kind() == reflect.Map {
+		v.Set(reflect.MakeMap(v.Type()))
+	}
+	for {
+		found, text, err := r.next()
+		if err != nil {
+			return errSyntax
+		}
+		if found == '}' {
+			return nil
+		}
+		name := string(text)
+		if err := r.member(v, s, name); err != nil {
+			return fmt.Errorf("%.100s: %w", name, err)
+		}
+	}
+}
+
+func (r *jsonReader) member(v reflect.Value, s *structure, name string) error {
+	if v.Kind() == reflect.Map {
+		if v.Len() == maxElements {
+			return errTooMany
+		}
+		value := reflect.New(v.Type().Elem()).Elem()
+		err := r.value(value, s)
+		v.SetMapIndex(reflect.ValueOf(name), value)
 		return err
 	}
-	return setText(v, number)
-}
-
-// wrongType returns SQS's error for the next value, if it has another type than the wanted one.
-func (r *jsonReader) wrongType(wanted string) error {
-	found, ok := map[byte]string{'{': "structure or map", '[': "list", '"': "STRING", 't': "TRUE", 'f': "FALSE"}[r.next()]
-	switch {
-	case !ok && r.skip(0) != nil:
-		return errSyntax
-	case !ok:
-		found = "NUMBER"
-	case found == "list" || found == "structure or map":
-		return fmt.Errorf("Start of %s found where not expected", found) //nolint:staticcheck // SQS's words
+	for i := range s.fields {
+		if f := &s.fields[i]; f.json == name {
+			return r.value(v.Field(f.index), f.element)
+		}
 	}
-	return fmt.Errorf("%s_VALUE can not be converted to %s", found, wanted)
+	for depth := r.StackDepth(); r.StackDepth() <= depth+maxDepth; {
+		if _, err := r.ReadToken(); err != nil {
+			return errSyntax
+		}
+		if r.StackDepth() == depth {
+			return nil
+		}
+	}
+	return errors.New("is nested too deep")
 }
 
+// list reads the rest of an array.
 func (r *jsonReader) list(v reflect.Value, element *structure) error {
 	v.Set(reflect.MakeSlice(v.Type(), 0, 0))
-	return r.array(func() error {
-		n := v.Len()
+	for n := 0; r.PeekKind() != ']'; n++ {
 		if n == maxElements {
 			return errTooMany
 		}
@@ -174,137 +161,7 @@ func (r *jsonReader) list(v reflect.Value, element *structure) error {
 		if err := r.value(v.Index(n), element); err != nil {
 			return fmt.Errorf("element %d: %w", n+1, err)
 		}
-		return nil
-	})
-}
-
-func (r *jsonReader) table(v reflect.Value, element *structure) error {
-	v.Set(reflect.MakeMap(v.Type()))
-	return r.object(func(name string) error {
-		if v.Len() == maxElements {
-			return errTooMany
-		}
-		value := reflect.New(v.Type().Elem()).Elem()
-		if err := r.value(value, element); err != nil {
-			return err
-		}
-		v.SetMapIndex(reflect.ValueOf(name), value)
-		return nil
-	})
-}
-
-// skip reads any value. Lists and objects may be nested up to depth; with 0 there can be none.
-func (r *jsonReader) skip(depth int) error {
-	c := r.next()
-	switch {
-	case c == '"':
-		_, err := r.text()
-		return err
-	case c != '{' && c != '[':
-		_, err := r.word()
-		return err
-	case depth == 0:
-		return errors.New("is nested too deep")
-	case c == '{':
-		return r.object(func(string) error { return r.skip(depth - 1) })
 	}
-	return r.array(func() error { return r.skip(depth - 1) })
-}
-
-// word reads a number, true, false or null, which begins at the next byte.
-func (r *jsonReader) word() (string, error) {
-	end := r.at
-	for end < len(r.data) && strings.IndexByte("+-.0123456789Eaeflnrstu", r.data[end]) >= 0 {
-		end++
-	}
-	word := string(r.data[r.at:end])
-	if word != "true" && word != "false" && word != "null" && !isNumber(word) {
-		return "", errSyntax
-	}
-	r.at = end
-	return word, nil
-}
-
-// text reads a string. The next byte is its quote.
-func (r *jsonReader) text() (string, error) {
-	start, escaped := r.at+1, false
-	for i := start; i < len(r.data); i++ {
-		switch c := r.data[i]; {
-		case c == '"':
-			r.at = i + 1
-			return unquote(r.data[start:i], escaped)
-		case c == '\\':
-			escaped = true
-			i++
-		case c < ' ':
-			return "", errors.New("has a control character that is not escaped")
-		}
-	}
-	return "", errors.New("has a string without an end")
-}
-
-// unquote returns the text between the quotes of a string.
-func unquote(quoted []byte, escaped bool) (string, error) {
-	if !utf8.Valid(quoted) {
-		return "", errors.New("is not in UTF-8")
-	}
-	if !escaped {
-		return string(quoted), nil
-	}
-	var text strings.Builder
-	text.Grow(len(quoted))
-	for i := 0; i < len(quoted); i++ {
-		if quoted[i] != '\\' {
-			text.WriteByte(quoted[i])
-			continue
-		}
-		i++
-		switch c := quoted[i]; c {
-		case '"', '\\', '/':
-			text.WriteByte(c)
-		case 'b':
-			text.WriteByte('\b')
-		case 'f':
-			text.WriteByte('\f')
-		case 'n':
-			text.WriteByte('\n')
-		case 'r':
-			text.WriteByte('\r')
-		case 't':
-			text.WriteByte('\t')
-		default:
-			char, size := unescape(quoted[i-1:])
-			if size == 0 {
-				return "", errors.New("has an invalid escape in a string")
-			}
-			text.WriteRune(char)
-			i += size - 2
-		}
-	}
-	return text.String(), nil
-}
-
-// unescape returns the character of an escape such as \u00fc, and the size of the escape: 0 if it is
-// invalid. A character beyond U+FFFF has two escapes, a surrogate pair; half of a pair is invalid.
-func unescape(text []byte) (char rune, size int) {
-	char, ok := codeUnit(text)
-	switch {
-	case !ok:
-		return 0, 0
-	case !utf16.IsSurrogate(char):
-		return char, 6
-	}
-	low, ok := codeUnit(text[6:])
-	if char = utf16.DecodeRune(char, low); !ok || char == utf8.RuneError {
-		return 0, 0
-	}
-	return char, 12
-}
-
-func codeUnit(text []byte) (unit rune, ok bool) {
-	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
-		return 0, false
-	}
-	n, err := strconv.ParseUint(string(text[2:6]), 16, 16)
-	return rune(n), err == nil
+	_, err := r.ReadToken()
+	return err
 }

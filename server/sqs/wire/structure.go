@@ -3,6 +3,7 @@ package wire
 import (
 	"cmp"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"iter"
@@ -72,26 +73,12 @@ func setText(v reflect.Value, text string) error {
 
 // integer reads a number as SQS does: without its fraction, and within 32 bits.
 func integer(text string) (n int, ok bool) {
-	if !isNumber(text) {
+	number, err := strconv.ParseFloat(text, 64) // infinite if it is out of range
+	// Go's numbers can be written in more ways than JSON's.
+	if errors.Is(err, strconv.ErrSyntax) || !jsontext.Value(text).IsValid() {
 		return 0, false
 	}
-	number, _ := strconv.ParseFloat(text, 64) // infinite if it is out of range
 	return int(min(max(number, math.MinInt32), math.MaxInt32)), true
-}
-
-// isNumber reports whether a word is a number of JSON. Go's numbers can be written in more ways.
-func isNumber(word string) bool {
-	digits := strings.TrimPrefix(word, "-")
-	if len(digits) > 1 && digits[0] == '0' && digits[1] >= '0' && digits[1] <= '9' {
-		return false
-	}
-	for i, c := range []byte(digits) {
-		if digit := c >= '0' && c <= '9'; !digit && (i == 0 || i == len(digits)-1 || c == '.' && (digits[i+1] < '0' || digits[i+1] > '9')) {
-			return false
-		}
-	}
-	_, err := strconv.ParseFloat(word, 64)
-	return err == nil || errors.Is(err, strconv.ErrRange)
 }
 
 // missing returns the name of a required parameter that a request lacks, or "". Names are those of

@@ -2,11 +2,10 @@ package wire
 
 import (
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
-	"unicode/utf8"
 )
 
 // appendJSON appends a result as a JSON object.
@@ -65,27 +64,11 @@ func appendJSONValue(to []byte, v reflect.Value, element *structure) []byte {
 	return append(to, ']')
 }
 
-// appendJSONText appends a string with its quotes. Bytes that are not UTF-8 are replaced.
+// appendJSONText appends a string with its quotes.
 func appendJSONText(to []byte, text string) []byte {
-	if !utf8.ValidString(text) {
-		text = strings.ToValidUTF8(text, string(utf8.RuneError))
-	}
 	if cap(to)-len(to) < len(text)+2 {
 		to = slices.Grow(to, len(to)+len(text)+2) // at least twice as large
 	}
-	to = append(to, '"')
-	for i := range len(text) {
-		switch c := text[i]; {
-		case c == '"' || c == '\\':
-			to = append(to, '\\', c)
-		case c == '\n':
-			to = append(to, '\\', 'n')
-		case c < ' ':
-			const digits = "0123456789abcdef"
-			to = append(to, '\\', 'u', '0', '0', digits[c>>4], digits[c&15])
-		default:
-			to = append(to, c)
-		}
-	}
-	return append(to, '"')
+	to, _ = jsontext.AppendQuote(to, text) // it replaces bytes that are not UTF-8
+	return to
 }
