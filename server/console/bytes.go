@@ -3,13 +3,14 @@ package console
 import (
 	"bytes"
 	"encoding/hex"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/client/schemas"
 )
 
@@ -42,10 +43,9 @@ func show(data []byte, as string) shown {
 	if as == asHex {
 		return shown{dump(data[:min(len(data), maxDump)]), asHex, len(data) > maxDump}
 	}
-	if as == asJSON {
-		var indented bytes.Buffer
-		if len(data) <= 4*maxShown && json.Indent(&indented, data, "", "  ") == nil {
-			text, cut := head(indented.Bytes(), maxShown)
+	if as == asJSON && len(data) <= 4*maxShown {
+		if indented := jsontext.Value(bytes.Clone(data)); indented.Indent(jsontext.WithIndent("  ")) == nil {
+			text, cut := head(indented, maxShown)
 			return shown{text, asJSON, cut}
 		}
 	}
@@ -94,7 +94,7 @@ func dump(data []byte) string {
 func guess(data []byte) string {
 	trimmed := bytes.TrimLeft(data, " \t\r\n")
 	switch {
-	case len(trimmed) > 0 && (trimmed[0] == '{' || trimmed[0] == '[') && json.Valid(data):
+	case len(trimmed) > 0 && (trimmed[0] == '{' || trimmed[0] == '[') && jsontext.Value(data).IsValid(jsonform.Lenient):
 		return asJSON
 	case isText(data):
 		return asText

@@ -1,7 +1,7 @@
 package console
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"html"
 	"html/template"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"balsa/internal/jsonform"
 	"balsa/internal/safetext"
 	"balsa/protocol/client/operator"
 	"balsa/protocol/queue"
@@ -44,7 +45,7 @@ func functions() template.FuncMap {
 			return humanize.Comma(n)
 		},
 		"json": func(value any) (string, error) {
-			text, err := json.Marshal(value)
+			text, err := json.Marshal(value, jsonform.Stable)
 			return string(text), err
 		},
 		"text":          safetext.Line,

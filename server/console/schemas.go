@@ -3,7 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/client/schemas"
 )
 
@@ -91,8 +92,8 @@ const (
 )
 
 func choiceOf(schema schemas.Schema) string {
-	schema.Doubt = ""               // it is no part of a choice
-	text, _ := json.Marshal(schema) // strings and numbers cannot fail
+	schema.Doubt = ""                                // it is no part of a choice
+	text, _ := json.Marshal(schema, jsonform.Stable) // strings and numbers cannot fail
 	return string(text)
 }
 
@@ -104,7 +105,7 @@ func optionOf(schema schemas.Schema, note string) encodingOption {
 }
 
 func (e *encoding) schema() (schema schemas.Schema, ok bool) {
-	err := json.Unmarshal([]byte(e.Chosen), &schema)
+	err := json.Unmarshal([]byte(e.Chosen), &schema, jsonform.Lenient)
 	return schema, err == nil
 }
 

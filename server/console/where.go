@@ -1,9 +1,8 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/client/schemas"
 )
 
@@ -52,7 +52,7 @@ func parseWhere(text string) (*where, *plainError) {
 		}
 	}
 	w := &where{path: strings.Split(strings.TrimSpace(parts[1]), "."), operator: parts[2], value: parts[3]}
-	w.quoted = strings.HasPrefix(w.value, `"`) && json.Unmarshal([]byte(parts[3]), &w.value) == nil
+	w.quoted = strings.HasPrefix(w.value, `"`) && json.Unmarshal([]byte(parts[3]), &w.value, jsonform.Lenient) == nil
 	w.lower, w.number = strings.ToLower(w.value), parseNumber(w.value)
 	return w, nil
 }
@@ -69,10 +69,8 @@ func (w *where) matches(value []byte) bool {
 	if len(value) > maxJSON {
 		return false
 	}
-	decoder := json.NewDecoder(bytes.NewReader(value))
-	decoder.UseNumber() // a float would round long ids
-	var decoded any
-	return decoder.Decode(&decoded) == nil && w.holds(decoded, w.path)
+	decoded, err := jsonform.ParseExact(value)
+	return err == nil && w.holds(decoded, w.path)
 }
 
 // holds follows a path into a decoded value. In a list, one matching element is enough.
@@ -103,7 +101,7 @@ func (w *where) compare(value any) bool {
 		text = fmt.Sprint(value)
 	}
 	order, ordered := strings.Compare(text, w.value), isText
-	_, isNumber := value.(json.Number)
+	_, isNumber := value.(jsonform.Number)
 	if w.quotedIntegers && isText && w.number.valid {
 		isNumber = integerSyntax.MatchString(text)
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"time"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -108,7 +109,7 @@ func (c Config) environments() environments {
 			},
 			Keeps:  c.Keeps,
 			Bounds: c.Bounds,
-			NewID:  newUUID,
+			NewID:  func() string { return uuid.NewV4().String() },
 			Logger: c.Logger,
 		},
 		txn: txn.Environment{

@@ -3,7 +3,7 @@ package registry
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"net/http"
 	"net/url"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/acl"
 	"balsa/protocol/rules/registering"
 	"balsa/protocol/rules/schemadef"
@@ -140,16 +141,13 @@ func (c *call) number() (int32, error) {
 	return int32(n), nil
 }
 
-// page returns the part of a list that offset and limit select. It is never nil, which would be null in JSON.
+// page returns the part of a list that offset and limit select.
 func page[T any](c *call, all []T) []T {
 	if offset, err := strconv.Atoi(c.query.Get("offset")); err == nil && offset > 0 {
 		all = all[min(offset, len(all)):]
 	}
 	if limit, err := strconv.Atoi(c.query.Get("limit")); err == nil && limit > 0 {
 		all = all[:min(limit, len(all))]
-	}
-	if all == nil {
-		return []T{}
 	}
 	return all
 }
@@ -160,8 +158,9 @@ func (c *call) decode(into any) error {
 	if !utf8.Valid(body) {
 		return subjects.BadRequest.With("The body is not UTF-8.")
 	}
-	err := json.Unmarshal(body, into)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field == "schema" {
+	err := json.Unmarshal(body, into, jsonform.Lenient)
+	wrong, ok := errors.AsType[*json.SemanticError](err)
+	if ok && strings.EqualFold(string(wrong.JSONPointer), "/schema") {
 		return subjects.BadRequest.With(`The field "schema" must be a string that contains the schema.`)
 	}
 	if err != nil {

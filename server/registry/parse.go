@@ -3,14 +3,16 @@ package registry
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/registering"
 	"balsa/protocol/rules/schemadef"
 	"balsa/server/registry/subjects"
@@ -116,7 +118,7 @@ func (c *call) compute(ctx context.Context, work func() error) error {
 }
 
 // attachment returns metadata or rules in a canonical form. Clients differ in whether they send empty members.
-func attachment(name string, raw json.RawMessage) (string, error) {
+func attachment(name string, raw jsontext.Value) (string, error) {
 	if len(raw) == 0 {
 		return "", nil
 	}
@@ -134,6 +136,6 @@ func attachment(name string, raw json.RawMessage) (string, error) {
 	if len(object) == 0 {
 		return "", nil
 	}
-	text, err := json.Marshal(object)
+	text, err := json.Marshal(object, jsonform.Stable)
 	return string(text), err
 }

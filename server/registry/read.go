@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"balsa/protocol/rules/registering"
 	"balsa/protocol/rules/schemadef"
@@ -20,7 +19,8 @@ import (
 func (c *call) describe(v subjects.Version) (registering.Schema, error) {
 	s := registering.Schema{
 		Subject: v.Subject, Version: v.Number, ID: v.ID, References: v.References, Schema: v.Text,
-		Metadata: json.RawMessage(v.Metadata), RuleSet: json.RawMessage(v.RuleSet),
+		// An empty Value that is not nil cannot be written.
+		Metadata: append(jsontext.Value(nil), v.Metadata...), RuleSet: append(jsontext.Value(nil), v.RuleSet...),
 	}
 	if c.modern {
 		s.GUID, s.Deleted = uuid.UUID(v.GUID).String(), v.Deleted

@@ -1,9 +1,9 @@
 package registry
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"net/http"
 	"net/url"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/registering"
 	"balsa/server/registry/subjects"
 )
@@ -135,11 +136,11 @@ func encode(value any, err error) registering.Answer {
 	if text, ok := value.(plainText); ok {
 		return registering.Answer{Status: int32(status), Body: []byte(text)}
 	}
-	var body bytes.Buffer
-	encoder := json.NewEncoder(&body)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(value); err != nil {
+	body, err := json.Marshal(value, answerForm)
+	if err != nil {
 		return encode(nil, err)
 	}
-	return registering.Answer{Status: int32(status), Body: bytes.TrimSuffix(body.Bytes(), []byte("\n"))}
+	return registering.Answer{Status: int32(status), Body: body}
 }
+
+var answerForm = json.JoinOptions(jsonform.Stable, jsontext.EscapeForHTML(false), json.FormatNilSliceAsNull(false))

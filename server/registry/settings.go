@@ -3,7 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
 
@@ -51,7 +51,7 @@ func (c *call) getMode(ctx context.Context) (any, error) {
 
 func (c *call) setConfig(ctx context.Context) (any, error) {
 	var body configUpdate
-	var members map[string]json.RawMessage
+	var members map[string]jsontext.Value
 	if err := cmp.Or(c.decode(&body), c.decode(&members)); err != nil {
 		return nil, err
 	}

@@ -1,13 +1,14 @@
 package sqs
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/queueing"
 	"balsa/server/sqs/wire"
@@ -138,8 +139,8 @@ func (c *change) setNumber(name string, n int) {
 
 // redrivePolicy is the value of RedrivePolicy. The SDKs' users write the count as number or text.
 type redrivePolicy struct {
-	Target string      `json:"deadLetterTargetArn"`
-	Count  json.Number `json:"maxReceiveCount"`
+	Target string          `json:"deadLetterTargetArn"`
+	Count  jsonform.Number `json:"maxReceiveCount"`
 }
 
 // setRedrive sets the group's dead-letter topic and its limit of deliveries. An empty policy removes
@@ -150,7 +151,7 @@ func (c *change) setRedrive(value string) *wire.Error {
 		return nil
 	}
 	var policy redrivePolicy
-	if err := json.Unmarshal([]byte(value), &policy); err != nil {
+	if err := json.Unmarshal([]byte(value), &policy, jsonform.Lenient); err != nil {
 		return wire.InvalidParameterValue.With("Value %s for parameter RedrivePolicy is invalid. Reason: Redrive policy is not a valid JSON map.", value)
 	}
 	target, ok := queueing.QueueInARN(policy.Target)

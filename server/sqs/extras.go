@@ -2,12 +2,13 @@ package sqs
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"strconv"
 	"time"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/queueing"
 	"balsa/server/sqs/wire"
@@ -21,8 +22,8 @@ const ConfigExtras = queueing.ExtrasConfig
 type extras struct {
 	Attributes map[string]string `json:"attributes,omitempty"`
 	Tags       map[string]string `json:"tags,omitempty"`
-	Created    int64             `json:"created,omitempty"` // seconds since 1970, like Modified
-	Modified   int64             `json:"modified,omitempty"`
+	Created    int64             `json:"created,omitzero"` // seconds since 1970, like Modified
+	Modified   int64             `json:"modified,omitzero"`
 	Moves      []move            `json:"moves,omitempty"` // tasks that move messages away from this queue, the latest first
 }
 
@@ -35,7 +36,7 @@ func ParseExtras(config string) Extras { return Extras{parseExtras(config)} }
 // parseExtras reads the config. Not only this package can set it, so everything in it can be
 // missing or wrong.
 func parseExtras(config string) (x extras) {
-	_ = json.Unmarshal([]byte(config), &x)
+	_ = json.Unmarshal([]byte(config), &x, jsonform.Partial)
 	return x
 }
 
@@ -81,7 +82,7 @@ const maxExtras = 1<<15 - 1
 
 // config returns the value of the topic config.
 func (x *extras) config() (string, *wire.Error) {
-	text, err := json.Marshal(x)
+	text, err := json.Marshal(x, jsonform.Stable)
 	if err != nil {
 		return "", wire.InternalError.With("%v", err)
 	}

@@ -2,13 +2,14 @@ package sqs
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/schedule"
 )
 
@@ -29,7 +30,7 @@ func TestNameAndTickOfAScheduleAreAttributes(t *testing.T) {
 		c.cluster.Send(t.Context(), name, record)
 		answer := c.do("ReceiveMessage", `{"QueueUrl":"`+name+`","MessageAttributeNames":["All"]}`)
 		m := answer["Messages"].([]any)[0].(map[string]any)
-		text, err := json.Marshal(m["MessageAttributes"])
+		text, err := json.Marshal(m["MessageAttributes"], jsonform.Stable)
 		if err != nil || !bytes.Contains(text, []byte(`"nightly"`)) || !bytes.Contains(text, []byte(`"1970-01-01T00:00:00Z"`)) {
 			t.Errorf("%s: %s, %v", name, text, err)
 		}

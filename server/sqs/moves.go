@@ -20,7 +20,7 @@ type move struct {
 	ID       string `json:"id"`
 	Status   string `json:"status"`
 	To       string `json:"to,omitempty"` // queue; empty: where the messages came from
-	Rate     int    `json:"rate,omitempty"`
+	Rate     int    `json:"rate,omitzero"`
 	Moved    int64  `json:"moved"`
 	Total    int64  `json:"total"`
 	Started  int64  `json:"started"` // milliseconds since 1970, like Updated

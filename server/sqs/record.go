@@ -2,7 +2,7 @@ package sqs
 
 import (
 	"encoding/base64"
-	"encoding/json"
+	"encoding/json/v2"
 	"maps"
 	"regexp"
 	"slices"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/priority"
 	"balsa/protocol/rules/queueing"
@@ -67,7 +68,7 @@ func recordOf(m *outgoing, t topic, now time.Time) (*kgo.Record, *wire.Error) {
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: value})
 	}
 	if len(types) > 0 {
-		text, _ := json.Marshal(types) // strings cannot fail
+		text, _ := json.Marshal(types, jsonform.Stable) // strings cannot fail
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: queueing.SQSTypesHeader, Value: text})
 	}
 	if trace, ok := m.MessageSystemAttributes[traceAttribute]; ok {
@@ -161,7 +162,7 @@ func attributesOf(record *kgo.Record, wanted []string) map[string]wire.MessageAt
 	types := map[string]string{}
 	for _, h := range record.Headers {
 		if h.Key == queueing.SQSTypesHeader {
-			_ = json.Unmarshal(h.Value, &types) // a header of others may have any value
+			_ = json.Unmarshal(h.Value, &types, jsonform.Partial) // a header of others may have any value
 		}
 	}
 	attributes := map[string]wire.MessageAttributeValue{}

@@ -2,7 +2,7 @@ package sqs
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -132,10 +132,10 @@ func TestQueueAttributes(t *testing.T) {
 	all := map[string]string{
 		"VisibilityTimeout": "43200", "MessageRetentionPeriod": "60", "DelaySeconds": "900", "MaximumMessageSize": "1024", "ReceiveMessageWaitTimeSeconds": "20", "RedrivePolicy": policy,
 	}
-	text, _ := json.Marshal(all)
+	text, _ := json.Marshal(all, json.Deterministic(true))
 	c.do("SetQueueAttributes", `{"QueueUrl":"jobs","Attributes":`+string(text)+`}`)
 	names := `"VisibilityTimeout","MessageRetentionPeriod","DelaySeconds","MaximumMessageSize","ReceiveMessageWaitTimeSeconds","RedrivePolicy"`
-	if got, _ := json.Marshal(c.do("GetQueueAttributes", `{"QueueUrl":"jobs","AttributeNames":[`+names+`]}`)["Attributes"]); string(got) != string(text) {
+	if got, _ := json.Marshal(c.do("GetQueueAttributes", `{"QueueUrl":"jobs","AttributeNames":[`+names+`]}`)["Attributes"], json.Deterministic(true)); string(got) != string(text) {
 		t.Errorf("attributes %s, want %s", got, text)
 	}
 	if got := c.cluster.groups["jobs"]; got[queue.ConfigDeadLetters] != "dead" || got[queue.ConfigMaxDeliveries] != "3" || got[queue.ConfigVisibility] != "43200000" {

@@ -1,7 +1,7 @@
 package schemadef
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/atype"
+
+	"balsa/internal/jsonform"
 )
 
 func parseAvro(files []Source) (*Definition, error) {
@@ -24,11 +26,11 @@ func parseAvro(files []Source) (*Definition, error) {
 		return nil, err
 	}
 	linked := plainAvro(LinkAvro(documents)[0])
-	canonical, err := json.Marshal(linked)
+	canonical, err := json.Marshal(linked, jsonform.Stable)
 	if err != nil {
 		return nil, err
 	}
-	bare, err := json.Marshal(bareAvro(linked))
+	bare, err := json.Marshal(bareAvro(linked), jsonform.Stable)
 	if err != nil {
 		return nil, err
 	}

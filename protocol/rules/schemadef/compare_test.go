@@ -1,13 +1,15 @@
 package schemadef
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
+
+	"balsa/internal/jsonform"
 )
 
 // change is a pair of schemas. backward is a part of the faults when the new one reads the old one, and
@@ -294,7 +296,7 @@ func TestJSONVerdictsAgainstValidator(t *testing.T) {
 			g.addKeyword(s, 2)
 		}
 		build := func() *Definition {
-			text, _ := json.Marshal(s)
+			text, _ := json.Marshal(s, jsonform.Stable)
 			return parse(t, JSON, string(text))
 		}
 		w, r := build(), build()
@@ -310,7 +312,7 @@ func TestJSONVerdictsAgainstValidator(t *testing.T) {
 		}
 		compatible++
 		for range 100 {
-			value, _ := json.Marshal(g.value(2))
+			value, _ := json.Marshal(g.value(2), jsonform.Stable)
 			if w.parsed.(jsonSchema).Check(value) == nil && r.parsed.(jsonSchema).Check(value) != nil {
 				t.Errorf("seed %d: reader %s\nwriter %s\nare called compatible, but not for %s", seed, r.Text, w.Text,
 					value)

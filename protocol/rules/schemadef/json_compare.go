@@ -1,11 +1,13 @@
 package schemadef
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"slices"
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"balsa/internal/jsonform"
 )
 
 // jsonSchema can read a writer if it accepts every value that the writer accepts. That cannot be decided
@@ -250,7 +252,7 @@ func (c *jsonComparison) partition(values, list []any) (listed, unlisted []any) 
 }
 
 func jsonText(value any) string {
-	text, _ := json.Marshal(value) // it was JSON before
+	text, _ := json.Marshal(value, jsonform.Stable) // it was JSON before
 	return string(text)
 }
 

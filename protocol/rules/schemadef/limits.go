@@ -2,11 +2,14 @@ package schemadef
 
 import (
 	"bytes"
-	"encoding/json"
+	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"balsa/internal/jsonform"
 )
 
 // The limits of schemas and values.
@@ -60,39 +63,31 @@ func CompactJSON(text []byte) ([]byte, error) {
 	if len(text) > MaxValueBytes {
 		return nil, ErrTooLarge
 	}
-	var compact bytes.Buffer
-	if err := json.Compact(&compact, text); err != nil {
-		return nil, fmt.Errorf("not JSON: %w", err)
+	compact := jsontext.Value(bytes.Clone(text))
+	if err := compact.Compact(); err != nil {
+		return nil, fmt.Errorf("not JSON: %w", cmp.Or(errors.Unwrap(err), err)) // without the package's name
 	}
-	if text = compact.Bytes(); !utf8.Valid(text) {
+	if !utf8.Valid(compact) { // jsontext's own check would also refuse the escape of half a surrogate pair
 		return nil, errors.New("not JSON: invalid UTF-8")
 	}
-	left := Budget(MaxValueBytes)
-	for i, depth := 0, 0; i < len(text); i++ {
-		var err error
-		switch c := text[i]; {
-		case c == '"':
-			for i++; text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-		case c == '{' || c == '[':
-			depth++
-			fallthrough
-		case c == ',':
-			err = left.Spend(ElementCost, depth)
-		case c == '}' || c == ']':
-			depth--
-		case c >= '0' && c <= '9':
-			end := len(text) - len(bytes.TrimLeft(text[i:], "0123456789.eE+-"))
-			err, i = CheckNumber(string(text[i:end])), end-1
+	left, decoder := Budget(MaxValueBytes), jsontext.NewDecoder(bytes.NewBuffer(compact), jsonform.Lenient)
+	for int(decoder.InputOffset()) < len(compact) {
+		cost := 0
+		if compact[decoder.InputOffset()] == ',' {
+			cost = ElementCost
 		}
-		if err != nil {
+		token, err := decoder.ReadToken()
+		switch token.Kind() {
+		case '{', '[':
+			cost += ElementCost
+		case '0':
+			err = CheckNumber(strings.TrimPrefix(token.String(), "-"))
+		}
+		if err = cmp.Or(err, left.Spend(cost, decoder.StackDepth())); err != nil {
 			return nil, err
 		}
 	}
-	return text, nil
+	return compact, nil
 }
 
 // CheckNumber refuses a number such as 1e999999, which exact arithmetic would write out.
@@ -112,10 +107,7 @@ func ParseJSON(text []byte) (value any, err error) {
 	if text, err = CompactJSON(text); err != nil {
 		return nil, err
 	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	err = decoder.Decode(&value)
-	return value, err
+	return jsonform.ParseExact(text)
 }
 
 // EachObject visits the objects of a parsed text. path is the length of an object's JSON pointer.

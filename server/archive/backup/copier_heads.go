@@ -4,7 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"balsa/internal/jsonform"
 	"balsa/server/archive/lease"
 	"balsa/server/partition/catalog"
 	"balsa/server/platform/store"
@@ -74,7 +76,7 @@ type headPosition struct {
 
 // parseHeadPosition returns the zero position for a missing or damaged object, and for a token.
 func parseHeadPosition(content []byte) (p headPosition) {
-	if json.Unmarshal(content, &p) != nil {
+	if json.Unmarshal(content, &p, jsonform.Lenient) != nil {
 		return headPosition{}
 	}
 	if p.Claim != nil {
@@ -222,8 +224,8 @@ func (j *Copier) writeHeads(ctx context.Context, source archiveHeads, names []st
 // withKey sets the fingerprint in a claim, or in the claim that a lease repeats. It keeps all other
 // fields, also those of later releases, and returns other objects as they are.
 func withKey(content []byte, key string) []byte {
-	var fields map[string]json.RawMessage
-	switch err := json.Unmarshal(bytes.TrimPrefix(content, []byte("\ufeff")), &fields); {
+	var fields map[string]jsontext.Value
+	switch err := json.Unmarshal(bytes.TrimPrefix(content, []byte("\ufeff")), &fields, jsonform.Lenient); {
 	case err != nil, fields["claim"] == nil && fields["cluster"] == nil:
 		return content
 	case fields["claim"] != nil:
@@ -231,8 +233,8 @@ func withKey(content []byte, key string) []byte {
 	case key == "":
 		delete(fields, "key")
 	default:
-		fields["key"] = json.RawMessage(`"` + key + `"`) // it is hexadecimal
+		fields["key"] = jsontext.Value(`"` + key + `"`) // it is hexadecimal
 	}
-	changed, _ := json.Marshal(fields) //nolint:errchkjson // the fields were parsed from JSON
+	changed, _ := json.Marshal(fields, jsonform.Stable) //nolint:errchkjson // the fields were parsed from JSON
 	return append(changed, '\n')
 }

@@ -2,7 +2,7 @@ package backup
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"log/slog"
 	"reflect"
 	"slices"
@@ -80,7 +80,8 @@ func (f *fixture) newWriter() {
 		Metadata: func(context.Context, bool) *metadata.Image { return f.observed(f.Image) },
 		Epoch:    func() log.Epoch { return f.epoch },
 		IsTiered: func(_ *metadata.Image,
-			t *metadata.Topic) bool {
+			t *metadata.Topic,
+		) bool {
 			return t.Configs["remote.storage.enable"] == "true"
 		},
 		LacksSegments: func(raft.GroupID) bool { return false },

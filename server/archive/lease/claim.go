@@ -3,12 +3,14 @@ package lease
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"time"
 	"unicode/utf8"
 
+	"balsa/internal/jsonform"
 	"balsa/internal/timers"
 	"balsa/server/platform/store"
 )
@@ -46,14 +48,14 @@ func NewClaim(s *store.Opened, cluster string, random uint32) Claim {
 
 // String returns the content of the object.
 func (c Claim) String() string {
-	b, _ := json.Marshal(c) //nolint:errchkjson // only numbers and strings
+	b, _ := json.Marshal(c, jsonform.Stable) //nolint:errchkjson // only numbers and strings
 	return string(b)
 }
 
 // errDamagedClaim means that the claim's object is not JSON.
 var errDamagedClaim = errors.New("is damaged, or is not balsa's")
 
-func isJSON(b []byte) bool { return utf8.Valid(b) && json.Valid(b) }
+func isJSON(b []byte) bool { return utf8.Valid(b) && jsontext.Value(b).IsValid(jsonform.Lenient) }
 
 // isClaimLost reports whether an error of ReadClaim means that the object is missing or damaged.
 func isClaimLost(err error) bool {
@@ -72,7 +74,7 @@ func ReadClaim(ctx context.Context, s *store.Opened) (c Claim, err error) {
 		return c, fmt.Errorf("%w: %s in %s %w: it must be JSON in UTF-8. Repair it, or choose another place",
 			store.ErrSettings, ClaimName, s.Location, errDamagedClaim)
 	}
-	if err := json.Unmarshal(b, &c); err != nil || c.Cluster == "" {
+	if err := json.Unmarshal(b, &c, jsonform.Lenient); err != nil || c.Cluster == "" {
 		return c, fmt.Errorf("%w: %s in %s is not balsa's: choose another place",
 			store.ErrSettings, ClaimName, s.Location)
 	}

@@ -1,13 +1,14 @@
 package lease
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
 	"time"
 
+	"balsa/internal/jsonform"
 	"balsa/log/vfs"
 	"balsa/protocol/rules/archiving"
 	"balsa/server/platform"
@@ -21,7 +22,7 @@ type diskRecord struct {
 	// Archive and Promotion identify the timeline to which the fields below belong.
 	Archive   uint32 `json:"archive"`
 	Promotion string `json:"promotion,omitempty"`
-	Timeline  int    `json:"timeline,omitempty"`
+	Timeline  int    `json:"timeline,omitzero"`
 	// Versions has the last version of the latest processes, the newest last. An older one matters if the
 	// archive is replaced by a copy.
 	Versions []Version `json:"versions,omitempty"`
@@ -33,7 +34,7 @@ type diskRecord struct {
 	Freezes Freezes `json:"freezes,omitempty"`
 
 	// Joining is set in the new directory of a node that joins, until it has the lease.
-	Joining bool `json:"joining,omitempty"`
+	Joining bool `json:"joining,omitzero"`
 	// LastOrder is the id of the last promotion that was dealt with. It is never carried out again.
 	LastOrder string `json:"last_order,omitempty"`
 }
@@ -56,7 +57,7 @@ func readDiskRecord(fsys vfs.FS, path string) (r diskRecord, err error) {
 }
 
 func (r *diskRecord) write(fsys vfs.FS, path string) error {
-	b, err := json.Marshal(r)
+	b, err := json.Marshal(r, jsonform.Stable)
 	if err != nil {
 		return err
 	}

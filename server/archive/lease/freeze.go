@@ -19,8 +19,8 @@ const (
 // the objects that the original needs until the mistake can be noticed.
 type Freeze struct {
 	Until int64 `json:"until"` // ms since 1970
-	// Retention is the backup's at the start. A copy may have a shorter one.
-	Retention time.Duration `json:"retention_ns,omitempty"`
+	// RetentionNanos is the backup's at the start. A copy may have a shorter one.
+	RetentionNanos int64 `json:"retention_ns,omitzero"`
 	// MovedFrom is the last holder of the lease, if that had another host name or path.
 	MovedFrom string `json:"moved_from,omitempty"`
 }
@@ -45,7 +45,7 @@ func (all Freezes) Keep(unneededSince time.Time) bool {
 // Retention returns the longest retention of the backup that a freeze has inherited.
 func (all Freezes) Retention() (longest time.Duration) {
 	for _, f := range all {
-		longest = max(longest, f.Retention)
+		longest = max(longest, time.Duration(f.RetentionNanos))
 	}
 	return longest
 }
@@ -54,7 +54,7 @@ func (all Freezes) Retention() (longest time.Duration) {
 // retention. It is in ms since 1970, and not later than limit.
 func (all Freezes) OldestPoint(retention time.Duration, limit int64) int64 {
 	for _, f := range all {
-		limit = min(limit, f.began().Add(-max(retention, f.Retention)).UnixMilli())
+		limit = min(limit, f.began().Add(-max(retention, time.Duration(f.RetentionNanos))).UnixMilli())
 	}
 	return limit
 }
@@ -82,7 +82,7 @@ func (h *Holder) noteFreezes(l *Lease, peer *State, retention time.Duration) {
 	case peer != nil:
 		h.disk.Freezes = h.disk.Freezes.with(peer.Freezes...)
 	case h.Used && !promoted && !h.isSameDirectory(l):
-		freeze := Freeze{Until: time.Now().Add(FreezeTime).UnixMilli(), Retention: retention}
+		freeze := Freeze{Until: time.Now().Add(FreezeTime).UnixMilli(), RetentionNanos: int64(retention)}
 		if l != nil && l.Holder != h.Holder {
 			freeze.MovedFrom = l.Holder
 		}

@@ -51,32 +51,32 @@ type Config struct {
 // State is a node's standing with its lease.
 type State struct {
 	// Checked says that the node has compared its disk with the store.
-	Checked bool `json:"checked,omitempty"`
-	Held    bool `json:"held,omitempty"`
+	Checked bool `json:"checked,omitzero"`
+	Held    bool `json:"held,omitzero"`
 	// Version is that of the head, which is all that release 0.4 reads. Sequence is that of the last
 	// renewal that the store has confirmed.
 	Version  Version `json:"version,omitzero"`
-	Sequence uint64  `json:"sequence,omitempty"`
+	Sequence uint64  `json:"sequence,omitzero"`
 	// Idle says that the node has the lease, and has changed next to nothing in the store of late.
-	Idle bool `json:"idle,omitempty"`
+	Idle bool `json:"idle,omitzero"`
 	// Full says that the last renewal has failed, because the store is full.
-	Full bool `json:"full,omitempty"`
+	Full bool `json:"full,omitzero"`
 	// Freezes come from the disk record. Some may have ended.
 	Freezes Freezes `json:"freezes,omitempty"`
 	// Copy is the reason why the node is fenced; empty if it is not.
 	Copy string `json:"copy,omitempty"`
 	// CopyIn is the Claim.ID of the timeline for which the node's own disk is too old. It is 0
 	// if the node is fenced for another reason.
-	CopyIn uint64 `json:"copy_in,omitempty"`
+	CopyIn uint64 `json:"copy_in,omitzero"`
 	// Rival is the holder of the lease of a fenced node, as long as that may still be running.
 	Rival string `json:"rival,omitempty"`
 	// Timeline is the highest timeline that the disk or the store knows.
-	Timeline int `json:"timeline,omitempty"`
+	Timeline int `json:"timeline,omitzero"`
 	// Noted is the last span of confirmed points that the store has in this lease.
 	Noted Span `json:"noted,omitzero"`
 	// Written and Behind are the results of backup.Writer.Written. The Holder leaves them to its caller.
 	Written []int64 `json:"written,omitempty"`
-	Behind  int64   `json:"behind,omitempty"`
+	Behind  int64   `json:"behind,omitzero"`
 }
 
 // Errors of a Holder.

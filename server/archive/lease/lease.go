@@ -2,10 +2,12 @@ package lease
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"hash/crc32"
 	"time"
+
+	"balsa/internal/jsonform"
 )
 
 // Lease is the content of each of a node's objects. It is not encrypted, like the claim.
@@ -17,14 +19,14 @@ type Lease struct {
 	Renewed  time.Time `json:"renewed"`
 	Holder   string    `json:"holder"`             // the host and the data directory
 	Instance string    `json:"instance,omitempty"` // see platform.Platform.Instance
-	Released bool      `json:"released,omitempty"` // the process has stopped cleanly
-	Backup   *Progress `json:"backup,omitempty"`   // nil without the setting backup
+	Released bool      `json:"released,omitzero"`  // the process has stopped cleanly
+	Backup   *Progress `json:"backup,omitzero"`    // nil without the setting backup
 	// Continued says that the process writes its renewals to other objects.
-	Continued bool `json:"continued,omitempty"`
+	Continued bool `json:"continued,omitzero"`
 	// Count numbers the writes of a process. A heartbeat raises it, but keeps the Version.
-	Count uint64 `json:"count,omitempty"`
-	// Pause is the longest time until the next write, if that exceeds renewInterval.
-	Pause time.Duration `json:"pause_ns,omitempty"`
+	Count uint64 `json:"count,omitzero"`
+	// PauseNanos is the longest time until the next write, if that exceeds renewInterval.
+	PauseNanos int64 `json:"pause_ns,omitzero"`
 }
 
 // watchTime returns how long a lease must stay unchanged before its holder counts as dead. l may
@@ -33,7 +35,7 @@ func (l *Lease) watchTime() time.Duration {
 	if l == nil {
 		return LongestWatch
 	}
-	return min(WatchTime+max(l.Pause-renewInterval, 0), LongestWatch)
+	return min(WatchTime+max(time.Duration(l.PauseNanos)-renewInterval, 0), LongestWatch)
 }
 
 // isSameWrite reports whether two reads have found the same write.
@@ -58,7 +60,7 @@ func parse(object []byte, node int32) *Lease {
 
 // encode returns the lease's object.
 func (l *Lease) encode() ([]byte, error) {
-	b, err := json.Marshal(l)
+	b, err := json.Marshal(l, jsonform.Stable)
 	fields := bytes.TrimSuffix(b, []byte("}"))
 	return append(fields, checksumOf(fields)...), err
 }

@@ -3,11 +3,12 @@ package lease
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
 
+	"balsa/internal/jsonform"
 	"balsa/server/platform/store"
 )
 
@@ -63,7 +64,7 @@ func TakeOrigin(ctx context.Context, s *store.Opened, wanted Origin, ownFolders 
 		return nil, err
 	}
 	wanted.Version = originVersion
-	content, _ := json.Marshal(wanted) //nolint:errchkjson // only numbers and strings
+	content, _ := json.Marshal(wanted, jsonform.Stable) //nolint:errchkjson // only numbers and strings
 	won, err := createOnce(ctx, s, originName, content)
 	return parseOrigin(won), err
 }

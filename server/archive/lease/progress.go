@@ -8,9 +8,9 @@ import (
 // Progress is the end of a node's part of the backup. Times are in ms since 1970.
 type Progress struct {
 	// Since is the time from which the node's rounds list all its objects.
-	Since int64 `json:"since,omitempty"`
+	Since int64 `json:"since,omitzero"`
 	// Last is the time of the node's latest object.
-	Last int64 `json:"last,omitempty"`
+	Last int64 `json:"last,omitzero"`
 	// Confirmed has the spans in which the node has found the backup whole for the entire cluster,
 	// the oldest first. By them a reader tells an idle cluster from one that could not write.
 	Confirmed []Span `json:"confirmed,omitempty"`
@@ -29,7 +29,7 @@ type Span struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
 	// Each says that each round in the span was confirmed. Otherwise some may have been skipped.
-	Each bool `json:"each,omitempty"`
+	Each bool `json:"each,omitzero"`
 }
 
 const (

@@ -2,7 +2,7 @@ package lease
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 
 	"balsa/server/platform/store"

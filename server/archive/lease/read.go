@@ -68,7 +68,7 @@ func read(ctx context.Context, s *store.Opened, node int32, names []string) (*Le
 			}
 		}
 		l, err := readSeries(ctx, s, head, renewalKind, names)
-		if l != nil && l.Pause > 0 {
+		if l != nil && l.PauseNanos > 0 {
 			var beat *Lease
 			if beat, err = readSeries(ctx, s, head, heartbeatKind, names); beat.follows(l) {
 				l = beat

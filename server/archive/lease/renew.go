@@ -218,7 +218,7 @@ func (h *Holder) describe(version Version) *Lease {
 func (h *Holder) write(ctx context.Context, p period, version Version, put func(context.Context, []byte) error) error {
 	l := h.describe(version)
 	if l.Continued = true; p.pause > renewInterval {
-		l.Pause = p.pause
+		l.PauseNanos = int64(p.pause)
 	}
 	object, err := l.encode()
 	if err == nil {

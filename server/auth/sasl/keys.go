@@ -2,7 +2,8 @@ package sasl
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"golang.org/x/sync/singleflight"
 
+	"balsa/internal/jsonform"
 	"balsa/log/vfs"
 )
 
@@ -133,9 +135,9 @@ func parseKeys(text []byte) ([]jose.JSONWebKey, error) {
 		return nil, fmt.Errorf("more than %d bytes", maxKeySetBytes)
 	}
 	var set struct {
-		Keys []json.RawMessage `json:"keys"`
+		Keys []jsontext.Value `json:"keys"`
 	}
-	if err := json.Unmarshal(text, &set); err != nil {
+	if err := json.Unmarshal(text, &set, jsonform.Lenient); err != nil {
 		return nil, err
 	}
 	if len(set.Keys) > maxKeys {
@@ -145,7 +147,7 @@ func parseKeys(text []byte) ([]jose.JSONWebKey, error) {
 	for _, text := range set.Keys {
 		var key jose.JSONWebKey
 		// RFC 7517: keys of unknown types are ignored.
-		if err := json.Unmarshal(text, &key); err == nil && key.Valid() && key.IsPublic() && key.Use != "enc" {
+		if err := key.UnmarshalJSON(text); err == nil && key.Valid() && key.IsPublic() && key.Use != "enc" {
 			keys = append(keys, key)
 		}
 	}

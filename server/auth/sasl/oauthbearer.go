@@ -2,10 +2,12 @@ package sasl
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"strings"
+
+	"balsa/internal/jsonform"
 )
 
 // separator is kvsep of RFC 7628. It also is the client's whole answer to an error.
@@ -33,7 +35,7 @@ func (c *oauthExchange) Step(ctx context.Context, message []byte) ([]byte, *Iden
 		if !errors.As(err, &refusal) {
 			return nil, nil, err
 		}
-		answer, err := json.Marshal(refusal)
+		answer, err := json.Marshal(refusal, jsonform.Stable)
 		if err != nil {
 			return nil, nil, fmt.Errorf("encode the answer to an invalid token: %w", err)
 		}

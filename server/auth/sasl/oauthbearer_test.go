@@ -5,7 +5,8 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -19,6 +20,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"balsa/internal/jsonform"
 )
 
 // issuer signs tokens.
@@ -150,7 +153,7 @@ func bearer(t *testing.T, s *Server, auth oauth.Auth) (*Identity, error) {
 	if err != nil || who != nil {
 		return who, err
 	}
-	if !json.Valid(answer) {
+	if !jsontext.Value(answer).IsValid(jsonform.Lenient) {
 		t.Fatalf("the answer is no JSON: %q", answer)
 	}
 	_, who, err = conversation.Step(t.Context(), []byte(separator))

@@ -1,7 +1,7 @@
 package sessions
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"balsa/internal/jsonform"
 	"balsa/server/auth/clusterca"
 )
 
@@ -30,13 +31,13 @@ type Logouts struct {
 
 // stored is the content of the file. Times are nanoseconds since 1970.
 type stored struct {
-	Through int64                   `json:"through,omitempty"` // all sessions that began until then have ended
+	Through int64                   `json:"through,omitzero"` // all sessions that began until then have ended
 	Users   map[string]*userLogouts `json:"users"`
 }
 
 type userLogouts struct {
-	Through int64            `json:"through,omitempty"` // likewise, for this user
-	Begun   map[string]int64 `json:"begun"`             // by the id of the session
+	Through int64            `json:"through,omitzero"` // likewise, for this user
+	Begun   map[string]int64 `json:"begun"`            // by the id of the session
 }
 
 // OpenLogouts reads the logouts in a directory, which need not exist. If the file cannot be read, all
@@ -112,7 +113,7 @@ func (l *Logouts) save() {
 	l.saving.Lock()
 	defer l.saving.Unlock()
 	l.mu.Lock()
-	text, _ := json.Marshal(l.stored) // strings and numbers
+	text, _ := json.Marshal(l.stored, jsonform.Stable) // strings and numbers
 	l.mu.Unlock()
 	if err := l.dir.Write(l.file(), text); err != nil {
 		l.logger.Warn("cannot store a logout of the console, so this node forgets it at its next start", "err", err)

@@ -15,11 +15,12 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
+	"encoding/json/v2"
 	"strings"
 	"sync"
 	"time"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/acl"
 )
 
@@ -245,7 +246,7 @@ func (s *Store) Answer(q LogoutRequest) (ended bool) {
 
 // sign returns the token: the claims, a dot, and their signature.
 func (c claims) sign(key []byte) string {
-	text, _ := json.Marshal(c) // strings and numbers
+	text, _ := json.Marshal(c, jsonform.Stable) // strings and numbers
 	body := base64.RawURLEncoding.EncodeToString(text)
 	return body + "." + signature(key, body)
 }

@@ -2,7 +2,7 @@ package store
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +17,8 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"gopkg.in/ini.v1"
+
+	"balsa/internal/jsonform"
 )
 
 // profile is a profile of the AWS tools. The client reads only its credentials.
@@ -100,7 +102,7 @@ func runCredentialProcess(c *credentials.CredContext, line string) (credentials.
 		Expiration                                 *time.Time
 	}{&value.AccessKeyID, &value.SecretAccessKey, &value.SessionToken, &value.Expiration}
 	// The parser's error may quote a secret.
-	if json.Unmarshal(out, &answer) != nil || value.AccessKeyID == "" || value.SecretAccessKey == "" {
+	if json.Unmarshal(out, &answer, jsonform.Lenient) != nil || value.AccessKeyID == "" || value.SecretAccessKey == "" {
 		return credentials.Value{}, errors.New("its credential_process prints no JSON with an access key")
 	}
 	return value, nil

@@ -1,10 +1,12 @@
 package subjects
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"iter"
 	"slices"
 	"strings"
+
+	"balsa/internal/jsonform"
 )
 
 // Latest stands for the number of a subject's newest version.
@@ -103,7 +105,7 @@ func (s *Schema) parseProperties() map[string]string {
 	var metadata struct {
 		Properties map[string]string `json:"properties"`
 	}
-	_ = json.Unmarshal([]byte(s.Metadata), &metadata) // other metadata has no properties
+	_ = json.Unmarshal([]byte(s.Metadata), &metadata, jsonform.Partial) // other metadata has no properties
 	return metadata.Properties
 }
 

@@ -48,7 +48,7 @@ type Config struct {
 	// Group names a property of the metadata. Only versions with the same value are compared.
 	Group string `json:"compatibilityGroup,omitempty"`
 	// Normalize has no effect, because schemas are always identified by a normal form.
-	Normalize *bool `json:"normalize,omitempty"`
+	Normalize *bool `json:"normalize,omitzero"`
 }
 
 // or fills the empty fields from another config.

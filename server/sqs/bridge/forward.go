@@ -27,7 +27,7 @@ const sqsService peer.Service[sqsRequest, sqsResponse] = peer.SQS
 type sqsRequest struct {
 	ID uint64 `json:"id"`
 	// Cancel ends the request with this ID, because its client has gone. It would otherwise lock messages for nobody.
-	Cancel bool `json:"cancel,omitempty"`
+	Cancel bool `json:"cancel,omitzero"`
 
 	Method string      `json:"method"`
 	Host   string      `json:"host"`
@@ -35,9 +35,9 @@ type sqsRequest struct {
 	Header http.Header `json:"header"`
 	Body   []byte      `json:"body"`
 	Client string      `json:"client"` // host:port
-	TLS    bool        `json:"tls,omitempty"`
+	TLS    bool        `json:"tls,omitzero"`
 	// NeedsLogin says that the client could reach no anonymous listener of the forwarding node.
-	NeedsLogin bool `json:",omitempty"`
+	NeedsLogin bool `json:",omitzero"`
 }
 
 // Fields implements wire.Message.

@@ -17,7 +17,7 @@ type queueNames struct {
 
 	mu     sync.Mutex
 	listed *metadata.Image // guarded by mu
-	names  []string       // of the queues in listed, sorted; guarded by mu, and never changed
+	names  []string        // of the queues in listed, sorted; guarded by mu, and never changed
 }
 
 // of returns the names of the queues that a caller may describe, sorted. The caller owns the

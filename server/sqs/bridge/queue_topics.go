@@ -15,7 +15,7 @@ type queueTopics struct {
 	resolver *metadata.Resolver
 
 	mu    sync.Mutex
-	image *metadata.Image       // guarded by mu
+	image *metadata.Image      // guarded by mu
 	found map[string]sqs.Topic // topics of image that requests have named; guarded by mu
 }
 

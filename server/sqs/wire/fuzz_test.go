@@ -1,12 +1,14 @@
 package wire
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"reflect"
 	"testing"
+
+	"balsa/internal/jsonform"
 )
 
 // FuzzDecodeJSON checks that requests are read as encoding/json reads them.
@@ -31,7 +33,7 @@ func FuzzDecodeJSON(f *testing.F) {
 			return
 		}
 		var members map[string]any
-		if err := json.Unmarshal(body, &members); err != nil {
+		if err := json.Unmarshal(body, &members, jsonform.Lenient); err != nil {
 			t.Fatalf("a request was taken that is no JSON: %v", err)
 		}
 		if send, ok := call.Request.(*SendMessageRequest); ok && members["MessageBody"] != nil && members["MessageBody"] != send.MessageBody {

@@ -1,7 +1,7 @@
 package wire
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"balsa/internal/jsonform"
 	"balsa/internal/testenv"
 )
 
@@ -90,7 +91,7 @@ func show(t *testing.T, to io.Writer, title string, w *httptest.ResponseRecorder
 		t.Errorf("%s: header %v", title, header)
 	}
 	if header.Get("Content-Type") != "text/xml" {
-		if !json.Valid(body) {
+		if !jsontext.Value(body).IsValid(jsonform.Lenient) {
 			t.Errorf("%s: not valid JSON: %s", title, body)
 		}
 		return
