@@ -59,7 +59,7 @@ func (v *visit) overview() error {
 		}
 	}
 	page.Refresh = int(min(max(refreshFactor*time.Since(began), minRefresh), maxRefresh).Seconds())
-	if !page.Sound() { // it was slow because it waited, and people watch for the recovery
+	if !page.sound() { // it was slow because it waited, and people watch for the recovery
 		page.Refresh = int(minRefresh.Seconds())
 	}
 	v.answer(v.wanted("summary"), "overview", "overview", "Overview", page)
@@ -78,8 +78,8 @@ func (v *visit) measureFlow(ctx context.Context) (*operator.Flow, error) {
 	return v.ops.Flow(ctx)
 }
 
-// Sound says whether the cluster is known to serve.
-func (p *overviewPage) Sound() bool { return p.Health != nil && p.Health.Healthy }
+// sound says whether the cluster is known to serve.
+func (p *overviewPage) sound() bool { return p.Health != nil && p.Health.Healthy }
 
 // Limited says whether the user may lack the right to see some topics or groups.
 func (p *overviewPage) Limited() bool {

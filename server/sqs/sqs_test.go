@@ -135,7 +135,14 @@ func TestQueueAttributes(t *testing.T) {
 	text, _ := json.Marshal(all, json.Deterministic(true))
 	c.do("SetQueueAttributes", `{"QueueUrl":"jobs","Attributes":`+string(text)+`}`)
 	names := `"VisibilityTimeout","MessageRetentionPeriod","DelaySeconds","MaximumMessageSize","ReceiveMessageWaitTimeSeconds","RedrivePolicy"`
-	if got, _ := json.Marshal(c.do("GetQueueAttributes", `{"QueueUrl":"jobs","AttributeNames":[`+names+`]}`)["Attributes"], json.Deterministic(true)); string(got) != string(text) {
+	if got, _ := json.Marshal(
+		c.do("GetQueueAttributes", `{"QueueUrl":"jobs","AttributeNames":[`+names+`]}`)["Attributes"],
+		json.Deterministic(true),
+	); string(
+		got,
+	) != string(
+		text,
+	) {
 		t.Errorf("attributes %s, want %s", got, text)
 	}
 	if got := c.cluster.groups["jobs"]; got[queue.ConfigDeadLetters] != "dead" || got[queue.ConfigMaxDeliveries] != "3" || got[queue.ConfigVisibility] != "43200000" {

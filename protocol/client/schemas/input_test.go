@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/sr"
-
-	"balsa/protocol/rules/schemadef"
 )
 
 // readBack returns the JSON that is read from a written text, or "refused".
@@ -107,6 +105,6 @@ func TestJSONPatterns(t *testing.T) {
 	}
 	_, err := write(t, session(`^(?=a)(a|aa|\1)+\1$`), "", `"`+strings.Repeat("a", 200)+`!"`)
 	wantError(t, err, "too many steps")
-	_, err = write(t, session(`\u0020`+strings.Repeat("a", schemadef.MaxBacktrackingPattern)), "", `""`)
+	_, err = write(t, session(`\u0020`+strings.Repeat("a", 4<<10)), "", `""`)
 	wantError(t, err, "cannot be used")
 }

@@ -17,8 +17,8 @@ const (
 	maxPatternSize = 500_000
 	// maxMatching limits the time that one validation spends in patterns that need backtracking.
 	maxMatching = time.Second
-	// MaxBacktrackingPattern limits the bytes of such a pattern.
-	MaxBacktrackingPattern = 4 << 10
+	// maxBacktrackingPattern limits the bytes of such a pattern.
+	maxBacktrackingPattern = 4 << 10
 )
 
 // compilePattern implements jsonschema.RegexpEngine. Go's engine comes first, because it takes
@@ -69,7 +69,7 @@ func (c *Validator) newPattern(text string) (jsonschema.Regexp, error) {
 		linear, err := regexp.Compile("()" + text)
 		return linearPattern{linear, text}, err
 	}
-	if len(text) > MaxBacktrackingPattern {
+	if len(text) > maxBacktrackingPattern {
 		return nil, err
 	}
 	// Writers follow ECMA-262 with or without its flag u, or Java, which is close to the default.

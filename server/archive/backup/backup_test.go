@@ -191,7 +191,7 @@ func TestACopyWithAShorterRetentionExpiresNothingItInherited(t *testing.T) {
 		f.Fill(1)
 		f.round()
 	}
-	freezes := lease.Freezes{{Until: time.Now().Add(lease.FreezeTime).UnixMilli(), RetentionNanos: int64(retention)}}
+	freezes := lease.Freezes{{Until: time.Now().Add(72 * time.Hour).UnixMilli(), RetentionNanos: int64(retention)}}
 	f.Must(Retention(time.Minute).Expire(t.Context(), f.Store, f.writer.Timeline, freezes))
 	f.check(first, want)
 }

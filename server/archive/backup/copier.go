@@ -22,8 +22,8 @@ import (
 // copyConcurrency is the number of objects that are on their way.
 const copyConcurrency = 8
 
-// ErrCopyTarget means that the target must not be overwritten with the source.
-var ErrCopyTarget = errors.New("wrong target")
+// errCopyTarget means that the target must not be overwritten with the source.
+var errCopyTarget = errors.New("wrong target")
 
 // Copier copies an archive to another place, and encrypts it with the key of that place.
 //
@@ -145,7 +145,7 @@ func (j *Copier) note(change func(*CopyResult)) {
 	change(&j.result)
 }
 
-// refuseTarget returns an ErrCopyTarget. It is an ErrSettings too, so nothing tries again.
+// refuseTarget returns an errCopyTarget. It is an ErrSettings too, so nothing tries again.
 func refuseTarget(format string, args ...any) error {
 	return targetError(fmt.Sprintf(format, args...))
 }
@@ -154,4 +154,4 @@ type targetError string
 
 func (r targetError) Error() string { return string(r) }
 
-func (targetError) Is(kind error) bool { return kind == ErrCopyTarget || kind == store.ErrSettings }
+func (targetError) Is(kind error) bool { return kind == errCopyTarget || kind == store.ErrSettings }

@@ -24,13 +24,13 @@ const readingTime = time.Minute
 // Limits are the configs by which a restored topic deletes records. A negative one is no limit.
 type Limits struct{ RetentionMs, RetentionBytes, SegmentBytes int64 }
 
-// NoLimits are the Limits of a topic that keeps its records.
-var NoLimits = Limits{RetentionMs: -1, RetentionBytes: -1}
+// noLimits are the Limits of a topic that keeps its records.
+var noLimits = Limits{RetentionMs: -1, RetentionBytes: -1}
 
 // LimitsOf returns the limits of a topic. own are the configs that are set on it.
 func LimitsOf(c *metadata.TopicConfig, own map[string]string) Limits {
 	if !c.CleanupDelete || mirroring.Follows(own) {
-		return NoLimits
+		return noLimits
 	}
 	return Limits{c.RetentionMs, c.RetentionBytes, c.SegmentBytes}
 }

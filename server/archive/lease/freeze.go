@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// FreezeTime is the duration of a Freeze.
-	FreezeTime = 72 * time.Hour
+	// freezeTime is the duration of a Freeze.
+	freezeTime = 72 * time.Hour
 	// freezeSlack allows for nodes whose clocks are behind.
 	freezeSlack = time.Hour
 	maxFreezes  = 16
@@ -26,7 +26,7 @@ type Freeze struct {
 }
 
 // began returns the earliest time at which the copy can have changed something.
-func (f Freeze) began() time.Time { return time.UnixMilli(f.Until).Add(-FreezeTime - freezeSlack) }
+func (f Freeze) began() time.Time { return time.UnixMilli(f.Until).Add(-freezeTime - freezeSlack) }
 
 // Freezes are sorted by their ends. The slice never changes.
 type Freezes []Freeze
@@ -82,7 +82,7 @@ func (h *Holder) noteFreezes(l *Lease, peer *State, retention time.Duration) {
 	case peer != nil:
 		h.disk.Freezes = h.disk.Freezes.with(peer.Freezes...)
 	case h.Used && !promoted && !h.isSameDirectory(l):
-		freeze := Freeze{Until: time.Now().Add(FreezeTime).UnixMilli(), RetentionNanos: int64(retention)}
+		freeze := Freeze{Until: time.Now().Add(freezeTime).UnixMilli(), RetentionNanos: int64(retention)}
 		if l != nil && l.Holder != h.Holder {
 			freeze.MovedFrom = l.Holder
 		}

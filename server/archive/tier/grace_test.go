@@ -121,7 +121,7 @@ func TestNothingIsDeletedThatAnAbandonedTimelineNeeds(t *testing.T) {
 func TestNothingIsDeletedDuringAFreeze(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		f.freezes = lease.Freezes{{Until: time.Now().Add(lease.FreezeTime).UnixMilli()}}
+		f.freezes = lease.Freezes{{Until: time.Now().Add(72 * time.Hour).UnixMilli()}}
 		f.checkKeptUntil(func() { f.freezes = nil })
 	})
 }
@@ -129,7 +129,7 @@ func TestNothingIsDeletedDuringAFreeze(t *testing.T) {
 func TestAnIdleNodeDeletesAnOrphanWhenAFreezeEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		f.freezes = lease.Freezes{{Until: time.Now().Add(lease.FreezeTime).UnixMilli()}}
+		f.freezes = lease.Freezes{{Until: time.Now().Add(72 * time.Hour).UnixMilli()}}
 		f.idle.Store(true)
 		f.grow(2)
 		f.put(f.current().Folder().Path(catalog.Object{}))

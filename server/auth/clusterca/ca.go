@@ -21,8 +21,8 @@ import (
 const (
 	// Clients keep the CA's certificate, so it should last longer than the cluster.
 	caLifetime = 20 * 365 * 24 * time.Hour
-	// NodeLifetime is how long the certificate of a node is valid. See Due.
-	NodeLifetime = 90 * 24 * time.Hour
+	// nodeLifetime is how long the certificate of a node is valid. See Due.
+	nodeLifetime = 90 * 24 * time.Hour
 	// Certificates are valid from before the time at which they are made, for clocks that are behind.
 	clockSkew = 24 * time.Hour
 )
@@ -145,7 +145,7 @@ func (a *Authority) Issue(n Node, now time.Time) ([]byte, error) {
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{Organization: []string{"balsa"}, CommonName: "node " + strconv.Itoa(int(n.ID))},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(NodeLifetime), URIs: []*url.URL{n.uri()},
+		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(nodeLifetime), URIs: []*url.URL{n.uri()},
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	for _, host := range n.Hosts {
@@ -177,7 +177,7 @@ func (a *Authority) Due(text []byte, n Node, now time.Time) bool {
 	if err != nil || cert.CheckSignatureFrom(a.cert) != nil {
 		return true
 	}
-	if now.Before(cert.NotBefore) || now.After(cert.NotAfter.Add(-NodeLifetime/3)) {
+	if now.Before(cert.NotBefore) || now.After(cert.NotAfter.Add(-nodeLifetime/3)) {
 		return true
 	}
 	if len(cert.URIs) != 1 || cert.URIs[0].String() != n.uri().String() {

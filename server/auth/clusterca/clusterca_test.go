@@ -71,8 +71,8 @@ func TestDue(t *testing.T) {
 		want  bool
 	}{
 		{"new", a, text, node, 0, false},
-		{"two thirds of its life", a, text, node, 2 * NodeLifetime / 3, false},
-		{"more than that", a, text, node, 2*NodeLifetime/3 + time.Second, true},
+		{"two thirds of its life", a, text, node, 2 * nodeLifetime / 3, false},
+		{"more than that", a, text, node, 2*nodeLifetime/3 + time.Second, true},
 		{"the clock was set back", a, text, node, -25 * time.Hour, true},
 		{"a host less", a, text, Node{1, node.Hosts[:1]}, 0, false},
 		{"a new host", a, text, Node{1, []string{"10.0.0.1"}}, 0, true},
@@ -248,7 +248,7 @@ func TestRenewalSurvivesDiskErrors(t *testing.T) {
 	}
 	for step := 1; ; step++ {
 		hits := disk.Inject(vfs.Fail().Nth(step).With(vfs.ErrNoSpace).Half())
-		renewed, err := d.Renew(a, node, start.Add(NodeLifetime))
+		renewed, err := d.Renew(a, node, start.Add(nodeLifetime))
 		disk.SetRule(nil)
 		now, readErr := disk.ReadFile(d.NodeFile())
 		if readErr != nil {

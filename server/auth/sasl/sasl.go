@@ -23,8 +23,8 @@ const (
 	OAuthBearer = "OAUTHBEARER"
 )
 
-// Mechanisms returns the names of all mechanisms.
-func Mechanisms() []string { return []string{SCRAMSHA256, SCRAMSHA512, Plain, OAuthBearer} }
+// mechanisms returns the names of all mechanisms.
+func mechanisms() []string { return []string{SCRAMSHA256, SCRAMSHA512, Plain, OAuthBearer} }
 
 // Identity tells who a client has proved to be.
 type Identity struct {
@@ -107,15 +107,15 @@ func New(c Config) (*Server, error) {
 	return &Server{config: c, hashing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}, nil
 }
 
-// Supports says whether clients can use a mechanism. OAuthBearer needs Config.OAuth.
-func (s *Server) Supports(mechanism string) bool {
-	return slices.Contains(Mechanisms(), mechanism) && (mechanism != OAuthBearer || s.config.OAuth != nil)
+// supports says whether clients can use a mechanism. OAuthBearer needs Config.OAuth.
+func (s *Server) supports(mechanism string) bool {
+	return slices.Contains(mechanisms(), mechanism) && (mechanism != OAuthBearer || s.config.OAuth != nil)
 }
 
 // Begin starts a conversation. It returns nil if the mechanism is not supported.
 func (s *Server) Begin(mechanism string) Conversation {
 	switch {
-	case !s.Supports(mechanism):
+	case !s.supports(mechanism):
 		return nil
 	case mechanism == Plain:
 		return &plainExchange{server: s}

@@ -316,11 +316,12 @@ func TestStreamsRequestLimits(t *testing.T) {
 		return r
 	}
 	others := topicNames(wordCount(0))
-	if r := copartitioned(streams.MaxTopics-others, 0); r != nil {
+	const maxTopics = 5000
+	if r := copartitioned(maxTopics-others, 0); r != nil {
 		t.Errorf("names at the limit: %s", r.message)
 	}
 	const missing = 7 // a topic that is not there, which copying the names would find
-	if r := copartitioned(streams.MaxTopics-others+1, missing); r == nil || !strings.Contains(r.message, "5001 topics") {
+	if r := copartitioned(maxTopics-others+1, missing); r == nil || !strings.Contains(r.message, "5001 topics") {
 		t.Errorf("one name more: %+v", r)
 	}
 }

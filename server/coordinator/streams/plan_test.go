@@ -143,11 +143,11 @@ func TestNew(t *testing.T) {
 	if b := parse(t, "0: b a | | r s\n1: | s r=3 | | | s r"); a.Equal(b) {
 		t.Error("a number of partitions does not matter")
 	}
-	many := make([]Subtopology, MaxSubtopologies+1)
+	many := make([]Subtopology, maxSubtopologies+1)
 	for i := range many {
 		many[i] = Subtopology{ID: fmt.Sprint(i), SourceTopics: []string{"a"}}
 	}
-	topics := make([]string, MaxTopics+1)
+	topics := make([]string, maxTopics+1)
 	for want, subtopologies := range map[string][]Subtopology{
 		"The topology has 1001 subtopologies, at most 1000 are allowed.": many,
 		"The topology names 5001 topics, at most 5000 are allowed.":      {{ID: "0", SourceTopics: topics}},

@@ -10,8 +10,8 @@ import (
 // Limits of a topology. Applications have a few dozen subtopologies. Planning takes time
 // proportional to the product of both limits in the worst case.
 const (
-	MaxSubtopologies = 1000
-	MaxTopics        = 5000
+	maxSubtopologies = 1000
+	maxTopics        = 5000
 	// MaxTasks limits the time of an assignment.
 	MaxTasks = 200_000
 )
@@ -47,10 +47,10 @@ type InternalTopic struct {
 // first.
 func CheckSize(subtopologies, names int) error {
 	switch {
-	case subtopologies > MaxSubtopologies:
-		return complain("The topology has %d subtopologies, at most %d are allowed.", subtopologies, MaxSubtopologies)
-	case names > MaxTopics:
-		return complain("The topology names %d topics, at most %d are allowed.", names, MaxTopics)
+	case subtopologies > maxSubtopologies:
+		return complain("The topology has %d subtopologies, at most %d are allowed.", subtopologies, maxSubtopologies)
+	case names > maxTopics:
+		return complain("The topology names %d topics, at most %d are allowed.", names, maxTopics)
 	}
 	return nil
 }

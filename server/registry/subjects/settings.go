@@ -11,8 +11,8 @@ import (
 // Level is a level of compatibility, such as BACKWARD_TRANSITIVE.
 type Level string
 
-// Levels returns all levels.
-func Levels() []Level {
+// levels returns all levels.
+func levels() []Level {
 	return []Level{
 		"NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE",
 	}
@@ -100,8 +100,8 @@ func describe(subject string) string {
 
 // SetConfig changes the fields of the subject's config that c has.
 func (s *State) SetConfig(e *Entry, c Config) error {
-	if c.Level != "" && !slices.Contains(Levels(), c.Level) {
-		return InvalidConfig.With("Invalid compatibility level %.50q: want one of %v.", c.Level, Levels())
+	if c.Level != "" && !slices.Contains(levels(), c.Level) {
+		return InvalidConfig.With("Invalid compatibility level %.50q: want one of %v.", c.Level, levels())
 	}
 	if c.Policy != "" && c.Policy != schemadef.Strict && c.Policy != schemadef.Lenient {
 		return InvalidConfig.With("Invalid compatibility policy %.50q: want STRICT or LENIENT.", c.Policy)

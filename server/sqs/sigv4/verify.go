@@ -18,8 +18,8 @@ import (
 	"time"
 )
 
-// MaxSkew is how much the clocks of a client and this node may differ.
-const MaxSkew = 15 * time.Minute
+// maxSkew is how much the clocks of a client and this node may differ.
+const maxSkew = 15 * time.Minute
 
 const (
 	algorithm  = "AWS4-HMAC-SHA256"
@@ -80,7 +80,7 @@ func Verify(r *http.Request, body []byte, secret func(keyID string) (string, boo
 // parse reads the signature from the Authorization header or from the URL.
 func parse(r *http.Request) (*signature, error) {
 	header, query := r.Header.Get("Authorization"), r.URL.Query()
-	fields, expires := map[string]string{}, MaxSkew
+	fields, expires := map[string]string{}, maxSkew
 	var date string
 	switch method, parameters, _ := strings.Cut(header, " "); {
 	case method == algorithm:
@@ -138,7 +138,7 @@ func (s *signature) checkTime(now time.Time) error {
 	if now.After(s.time.Add(s.expires)) {
 		return refuse("RequestExpired", "Signature expired: %s is too long before %s, the time of this server. Check your clock.", at, clock)
 	}
-	if s.time.After(now.Add(MaxSkew)) {
+	if s.time.After(now.Add(maxSkew)) {
 		return refuse("RequestExpired", "Signature not yet current: %s is too long after %s, the time of this server. Check your clock.", at, clock)
 	}
 	return nil

@@ -129,13 +129,13 @@ func TestVerifyChecksTheClock(t *testing.T) {
 		now    time.Time
 		code   string
 	}{
-		{"curl", header.Add(MaxSkew), ""},
-		{"curl", header.Add(MaxSkew + time.Second), "RequestExpired"},
-		{"curl", header.Add(-MaxSkew), ""},
-		{"curl", header.Add(-MaxSkew - time.Second), "RequestExpired"},
+		{"curl", header.Add(maxSkew), ""},
+		{"curl", header.Add(maxSkew + time.Second), "RequestExpired"},
+		{"curl", header.Add(-maxSkew), ""},
+		{"curl", header.Add(-maxSkew - time.Second), "RequestExpired"},
 		{"presigned", url.Add(time.Hour), ""},
 		{"presigned", url.Add(time.Hour + time.Second), "RequestExpired"},
-		{"presigned", url.Add(-MaxSkew - time.Second), "RequestExpired"},
+		{"presigned", url.Add(-maxSkew - time.Second), "RequestExpired"},
 	} {
 		_, err := verify(t, requests[test.client], test.now)
 		checkCode(t, test.client+" at "+test.now.String(), err, test.code)
