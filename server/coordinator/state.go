@@ -63,7 +63,7 @@ func (s *state) apply(entry batch.Batch, written log.Epoch) error {
 //
 // An entry that was decided in an earlier epoch is void: it has no records. Its leader lost the
 // leadership and won it again without noticing, so it did not know the entries in between. Entries
-// without a head are from an early release and always count.
+// without a head always count.
 func entryRecords(entry batch.Batch, written log.Epoch) ([][]byte, error) {
 	values, err := entry.Values()
 	if err != nil {
@@ -98,7 +98,7 @@ func decodeEntryHead(b []byte) (log.Epoch, error) {
 	return log.Epoch(epoch), nil
 }
 
-// snapshotVersion is the first byte of a shard's snapshot. Snapshots of releases without
+// snapshotVersion is the first byte of a shard's snapshot. Stored snapshots without
 // transactions begin with the version of the groups' snapshot, which is below 128.
 const snapshotVersion = 128
 

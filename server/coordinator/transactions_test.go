@@ -236,22 +236,21 @@ func TestDecisionOfAnEarlierEpochIsVoid(t *testing.T) {
 	})
 }
 
-// TestStateOfEarlierReleases reads the state of a release without transactions: entries without a
+// TestStateWithoutTransactions reads forms that are not written any more: entries without a
 // head, and snapshots that have only groups.
-func TestStateOfEarlierReleases(t *testing.T) {
+func TestStateWithoutTransactions(t *testing.T) {
 	const committed = "01010167017402000000000000000000000000000000" + "07d20906046d65746180a0d5edee660109"
 	record := unhex(t, committed)
 	s := newState()
 	if err := s.apply(batch.Build([][]byte{record}, 0), 5); err != nil {
 		t.Fatal(err)
 	}
-	old := group.NewState()
-	if err := old.Replay(record); err != nil {
-		t.Fatal(err)
-	}
 	restored := newState()
-	if err := restored.restore(old.Snapshot()); err != nil || !bytes.Equal(restored.snapshot(), s.snapshot()) {
-		t.Errorf("restored from an old snapshot: %v", err)
+	for _, version := range []byte{1, 2} {
+		onlyGroups := append([]byte{version, 0, byte(len(record))}, record...)
+		if err := restored.restore(onlyGroups); err != nil || !bytes.Equal(restored.snapshot(), s.snapshot()) {
+			t.Errorf("restored from the groups' snapshot of version %d: %v", version, err)
+		}
 	}
 	if err := restored.restore(s.snapshot()); err != nil || !bytes.Equal(restored.snapshot(), s.snapshot()) {
 		t.Errorf("restored: %v", err)

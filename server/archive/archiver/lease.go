@@ -159,7 +159,7 @@ func (a *Archiver) ahead(ctx context.Context, c Cluster, claimed lease.Claim, re
 		last := max(renewed.UnixMilli(), a.lease.Progress().Last)
 		return backup.WrittenAfter(ctx, a.store, timeline, c.Host.Node(), last+lease.WatchTime.Milliseconds())
 	}
-	// The disk is new, or a release without leases has written it. So the logs must tell.
+	// The disk is new, or has never had a lease. So the logs must tell.
 	select {
 	case <-a.elected:
 	case <-ctx.Done():
@@ -176,8 +176,7 @@ func (a *Archiver) ahead(ctx context.Context, c Cluster, claimed lease.Claim, re
 }
 
 // laterTopic looks for the segments of a topic that the cluster has never had. That is a sign only
-// before the first lease: a release without leases marks or deletes the folders of all unknown
-// topics.
+// before the first lease: until then, the folders of all unknown topics were marked or deleted.
 func (a *Archiver) laterTopic(ctx context.Context) (string, error) {
 	if leases, lost, err := lease.ReadAll(ctx, a.store); len(leases)+len(lost) > 0 || err != nil {
 		return "", err

@@ -37,8 +37,8 @@ func (f *Found) Caveat() string {
 	if f.Unread == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the backup has too many full copies of the metadata to read them all, as release 0.5 "+
-		"writes them. A topic that existed for less than %s may be missed, and a deletion may be that much earlier "+
+	return fmt.Sprintf("the backup has too many full copies of the metadata to read them all. "+
+		"A topic that existed for less than %s may be missed, and a deletion may be that much earlier "+
 		"than shown. To find a topic for certain, restore it with an --at at which it existed", human.Roughly(f.Unread))
 }
 

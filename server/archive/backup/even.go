@@ -78,8 +78,8 @@ func (r *Reader) wasStopped(point int64, image *metadata.Image) bool {
 	return true
 }
 
-// isOldStop reports whether all nodes have released their leases, and these are of release 0.6 or earlier.
-// Such leases have neither stops nor exact spans.
+// isOldStop reports whether all nodes have released their leases, and these have neither stops nor
+// exact spans.
 func (r *Reader) isOldStop(image *metadata.Image) bool {
 	for node := range image.Brokers {
 		if !r.released[node] {

@@ -212,8 +212,8 @@ func TestACleanStopIsEven(t *testing.T) {
 	f.endsAt(Latest, stop+1)
 }
 
-// Release 0.6 notes no stop, and only releases its leases.
-func TestACleanStopOfRelease06(t *testing.T) {
+// Stored leases may lack stops and exact spans, and only be released.
+func TestACleanStopThatNoLeaseNotes(t *testing.T) {
 	for _, behind := range []bool{false, true} {
 		f := newPair(t)
 		last := f.transact()

@@ -48,8 +48,7 @@ type changesTable struct {
 	entry   []byte // a metadata.Entry with all records
 }
 
-// changesVersion differs from tableVersion, so that release 0.5 reports the object and does not
-// silently restore older metadata.
+// changesVersion differs from tableVersion, so that no reader takes the changes for a full copy.
 const changesVersion = 2
 
 // Fields implements wire.Message.

@@ -16,7 +16,7 @@ import (
 type Version struct {
 	Image *metadata.Image
 	Time  int64 // ms since 1970
-	// Tiered are the topics that were tiered. Release b9896ac does not record them.
+	// Tiered are the topics that were tiered. A stored copy may lack them.
 	Tiered []metadata.TopicID
 
 	copyTime int64 // of the full copy that it rests on

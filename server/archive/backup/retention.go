@@ -42,7 +42,7 @@ type storedRetention struct {
 	expired int64
 }
 
-// expiredTable follows the retention in its object. Release 0.5 neither writes nor reads it.
+// expiredTable may follow the retention in its object.
 type expiredTable struct{ upTo *int64 }
 
 // Fields implements wire.Message.

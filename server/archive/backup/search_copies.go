@@ -14,7 +14,7 @@ import (
 	"balsa/server/platform/store"
 )
 
-// Release 0.5 stores a full copy with each change of the metadata, and no index. A week can have
+// A backup may have a partAlone for each change of the metadata, and no index. A week can have
 // 200,000 of them. So a search reads the copies at both ends of such a span, and bisects it only for a
 // reason: a topic begins or ends in it, or it may hide a whole topic. A topic that can be restored has a
 // snapshot, so a span without snapshots hides none.
@@ -122,7 +122,7 @@ func (s *search) spans(snapshots []int64) (due []int, doubtful []copySpan) {
 // copyTopics are the topics of a full copy.
 type copyTopics struct {
 	topics []metadata.Topic // nil: the copy must be read whole
-	bytes  int64           // that were read
+	bytes  int64            // that were read
 }
 
 // readVersions notes the topics of some versions, and returns the cost in bytes.

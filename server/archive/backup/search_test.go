@@ -17,7 +17,7 @@ func newTopic(n int, name string) metadata.TopicCreated {
 	return metadata.TopicCreated{Topic: metadata.Topic{ID: id, Name: name, Partitions: make([]metadata.Partition, 1)}}
 }
 
-// writeCopies writes a week of full copies, as release 0.5 does, and returns their times. Topic "long"
+// writeCopies writes a week of full copies without changes, and returns their times. Topic "long"
 // lives from a tenth to half of the week, and "brief" only in the copy after a third. With churn each
 // copy has a new topic.
 func (f *fixture) writeCopies(copies int, churn bool) (times []int64) {

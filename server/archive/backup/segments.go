@@ -31,7 +31,7 @@ func IsSegmentLoss(err error) bool {
 }
 
 // WereTiered returns the topics that the old cluster tiered. The backup names those of its point.
-// The sizes of the segments tell of earlier times and earlier releases: only a tiered topic uploads
+// The sizes of the segments tell of earlier times, and of backups without the list: only a tiered topic uploads
 // the rest of a sealed file, and all others wait until they can fill an object.
 func (p *Plan) WereTiered() map[metadata.TopicID]bool {
 	const slack = 1 << 10 // a segment leaves out the internal entries at its ends

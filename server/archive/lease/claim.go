@@ -24,7 +24,7 @@ const ClaimName = "cluster.json"
 
 const (
 	claimVersion = 1
-	// timelineVersion is the version after a promotion. Releases without timelines refuse it.
+	// timelineVersion is the version after a promotion. A reader without timelines must refuse it.
 	timelineVersion = 2
 	maxClaimBytes   = 64 << 10
 )

@@ -44,7 +44,7 @@ func TestAStartWithoutProofBeginsAFreeze(t *testing.T) {
 
 func TestTheFirstLeaseOfAUsedDirectoryBeginsAFreeze(t *testing.T) {
 	inBothStores(t, func(w *world) {
-		n := w.newNode("of a release without leases")
+		n := w.newNode("that has had no lease")
 		n.used = true
 		if w.must(n.start()); len(n.State().Freezes) != 1 {
 			w.Errorf("state %+v", n.State())

@@ -42,7 +42,7 @@ type Config struct {
 	Holder, Instance string
 	// Joining says that the data directory is new, and its node joins a cluster.
 	Joining bool
-	// Used says that the data directory has worked with an archive, perhaps in a release without leases.
+	// Used says that the data directory has worked with an archive, perhaps without a lease.
 	Used   bool
 	Backup bool // the node has the setting backup
 	Logger *slog.Logger
@@ -53,7 +53,7 @@ type State struct {
 	// Checked says that the node has compared its disk with the store.
 	Checked bool `json:"checked,omitzero"`
 	Held    bool `json:"held,omitzero"`
-	// Version is that of the head, which is all that release 0.4 reads. Sequence is that of the last
+	// Version is that of the head. Sequence is that of the last
 	// renewal that the store has confirmed.
 	Version  Version `json:"version,omitzero"`
 	Sequence uint64  `json:"sequence,omitzero"`

@@ -148,7 +148,7 @@ func TestAnImageOfAnyAgeIsFencedBesideItsOriginal(t *testing.T) {
 			}
 			w.must(original.put())
 		}
-		w.newNode("of a release without leases").checkFenced("copy of the past")
+		w.newNode("that has had no lease").checkFenced("copy of the past")
 	})
 }
 

@@ -32,7 +32,7 @@ type Origin struct {
 	// Spare is the number of nodes that may start empty, because each partition has a majority
 	// without them.
 	Spare int `json:"spare"`
-	// Nodes are the nodes of the restore. Release 0.5 leaves them out.
+	// Nodes are the nodes of the restore. A stored origin may lack them.
 	Nodes []int32 `json:"nodes,omitempty"`
 }
 
@@ -108,7 +108,7 @@ func MayHaveRun(ctx context.Context, s *store.Opened, node int32) (bool, error) 
 		started, err := HasStarted(ctx, s)
 		return started || err != nil, err
 	}
-	// A node that has joined empty has no mark, nor has one of release 0.4.
+	// A node that has joined empty has no mark, and an archive may have no marks at all.
 	leases, lost, err := ReadAll(ctx, s)
 	isOwn := func(l *Lease) bool { return l.Node == node }
 	return err != nil || slices.Contains(lost, node) || slices.ContainsFunc(leases, isOwn), err

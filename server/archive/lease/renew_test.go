@@ -257,7 +257,7 @@ func TestAFormerHolderDeletesNothingFromAFullStore(t *testing.T) {
 	})
 }
 
-// Release 0.4 reads only the head, and compares it with the version that a node tells its peers.
+// The head alone has the version that a node tells its peers.
 func TestTheHeadIsAWholeLease(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.running()

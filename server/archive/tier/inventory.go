@@ -112,8 +112,8 @@ func (v *inventory) isAfter(other *inventory) bool {
 // readInventory returns the inventory of a node. names is a listing of catalog.Root. Errors include
 // store.ErrNotFound and store.ErrDamaged.
 //
-// Of several names the last counts, unless another has later metadata: release 0.4 writes only the
-// first.
+// Of several names the last counts, unless another has later metadata: a writer may have gone back
+// to the first.
 func readInventory(ctx context.Context, s store.Store, node raft.NodeID, names []string) (*inventory, error) {
 	numbered := map[int]string{}
 	for _, name := range names {

@@ -235,7 +235,7 @@ func (c *InventoryCheck) result(v *clusterInventory, all []*checkedPartition) *I
 			r.Known, exists[t.ID] = append(r.Known, t.Name), true
 		}
 	} else if len(v.losses) == 0 && (len(all) > 0 || c.Backup == nil) {
-		r.Unproven = append(r.Unproven, "the archive has no inventory, as earlier releases wrote none: "+
+		r.Unproven = append(r.Unproven, "the archive has no inventory: "+
 			"the first or the last segments of a partition may be missing")
 	}
 	for _, node := range v.silent {

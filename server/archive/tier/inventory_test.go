@@ -249,7 +249,7 @@ func TestInventoryOutlastsALimitOfVersions(t *testing.T) {
 		t.Errorf("%q, want a topic and an inventory", names)
 	}
 
-	// After a downgrade, release 0.4 writes the first name again.
+	// A writer has gone back to the first name.
 	f.view.LogStart, f.image.Version = 2, f.image.Version+1
 	released := f.writer(1, 1)
 	released.poll()

@@ -81,7 +81,7 @@ func TestOneUserLeavesRoomInAShard(t *testing.T) {
 	}
 }
 
-// Earlier releases stored any number of offsets.
+// A log may have any number of offsets.
 func TestOffsetsBeyondTheLimit(t *testing.T) {
 	h := newHarness(t)
 	for i := range 100 {
@@ -184,7 +184,7 @@ func TestRefusedSubscriptionDoesNotStopTheGroup(t *testing.T) {
 	}
 }
 
-// Earlier releases made assignments of any size.
+// A log may have assignments of any size.
 func TestAssignmentBeyondTheLimit(t *testing.T) {
 	h := newHarness(t)
 	h.topics.create("wide", 14_000)

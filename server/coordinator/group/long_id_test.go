@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestLongGroupIDsAreLeftOut: an earlier release stored groups with ids that are too long for
+// TestLongGroupIDsAreLeftOut: a log may have groups with ids that are too long for
 // requests. They are neither listed nor kept.
 func TestLongGroupIDsAreLeftOut(t *testing.T) {
 	about := func(id string) []record {

@@ -274,7 +274,7 @@ func TestTimes(t *testing.T) {
 
 func TestLongNames(t *testing.T) {
 	s := newShard(t)
-	long := string(make([]byte, 40_000)) // an early release accepted such names
+	long := string(make([]byte, 40_000)) // a log may have such names
 	s.write(0, committed(long, "t", 0, offset(1)), stored("g", group.Membership{
 		Leader: long, Members: []group.Member{{ID: long, InstanceID: &long, ClientID: long}},
 	}))

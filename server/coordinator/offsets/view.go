@@ -102,7 +102,7 @@ func (v *View) Apply(e Entry, before *group.State) error {
 	v.next = e.Next
 	free := e.First + log.Offset(len(e.Records))
 	if log.Offset(len(committed)) != e.Next-free {
-		// There is no offset for each committed key. The entry is from a release that reserved
+		// There is no offset for each committed key. The entry has reserved
 		// none, the transaction began before the log, or another view reserved offsets here for its
 		// missing keys.
 		v.gap, v.filled = e.Next, false

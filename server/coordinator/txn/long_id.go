@@ -10,7 +10,7 @@ import (
 func (s *State) TakeLeftOut() wire.LeftOut { return s.leftOut.Reset() }
 
 // longID returns the transactional id of a record, and whether it is longer than the protocol
-// allows today. The id of an open transaction is never too long: its partitions still need their
+// allows. The id of an open transaction is never too long: its partitions still need their
 // markers.
 func longID(record []byte) (id []byte, tooLong bool) {
 	d := wire.Decoder{B: record}

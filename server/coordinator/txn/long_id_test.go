@@ -7,7 +7,7 @@ import (
 	"balsa/protocol"
 )
 
-// Release 207382b stored transactional ids that are longer than the protocol allows today. Replay
+// A log may have transactional ids that are longer than the protocol allows. Replay
 // removes them, unless partitions still wait for markers.
 func TestLongTransactionalIDsAreLeftOut(t *testing.T) {
 	s := NewState()

@@ -11,7 +11,7 @@ import (
 const envelopeVersion = 128
 
 // Join returns the state of a partition with its catalog. A partition that has never used an
-// archive keeps its state as it is, so that releases without archives can read it.
+// archive keeps its state as it is.
 func Join(c *Catalog, state []byte) []byte {
 	if c.IsZero() {
 		return state
