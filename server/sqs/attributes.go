@@ -185,7 +185,7 @@ func (c change) withDefaults() change {
 }
 
 // agrees says whether a queue has everything that the change would set.
-func (c *change) agrees(s queue.Settings, x extras) bool {
+func (c *change) agrees(s queue.Settings, x Extras) bool {
 	if c.fifo && !worksAsFifo(s) {
 		return false
 	}
@@ -208,7 +208,7 @@ func (c *change) agrees(s queue.Settings, x extras) bool {
 }
 
 // configured returns the attributes that follow from a queue's configs.
-func configured(name string, s queue.Settings, x extras) map[string]string {
+func configured(name string, s queue.Settings, x Extras) map[string]string {
 	attributes := map[string]string{attrARN: arnPrefix + name, attrSSE: "false"}
 	for known, n := range numbers {
 		attributes[known] = strconv.Itoa(n.initial)

@@ -82,7 +82,7 @@ func TestSilentMoveFailsAlthoughTheClockWasSetBack(t *testing.T) {
 
 func TestRetentionIsThatOfAPolicy(t *testing.T) {
 	s := queue.Settings{Topic: map[string]string{queue.ConfigCleanupPolicy: queue.AckPolicy}, PolicyTTL: "120000"}
-	if got := configured("q", s, extras{})[attrRetention]; got != "120" {
+	if got := configured("q", s, Extras{})[attrRetention]; got != "120" {
 		t.Errorf("%s is %q", attrRetention, got)
 	}
 }

@@ -17,9 +17,9 @@ import (
 // ConfigExtras is the topic config with the extras of a queue.
 const ConfigExtras = queueing.ExtrasConfig
 
-// extras are the properties of an SQS queue for which balsa has no config. They are stored as JSON
+// Extras are the properties of an SQS queue for which balsa has no config. They are stored as JSON
 // in one topic config, so they are replicated, and deleted with the queue.
-type extras struct {
+type Extras struct {
 	Attributes map[string]string `json:"attributes,omitempty"`
 	Tags       map[string]string `json:"tags,omitempty"`
 	Created    int64             `json:"created,omitzero"` // seconds since 1970, like Modified
@@ -27,21 +27,15 @@ type extras struct {
 	Moves      []move            `json:"moves,omitempty"` // tasks that move messages away from this queue, the latest first
 }
 
-// Extras are the extras of a queue, as its topic has them.
-type Extras struct{ extras }
-
-// ParseExtras reads the config ConfigExtras.
-func ParseExtras(config string) Extras { return Extras{parseExtras(config)} }
-
-// parseExtras reads the config. Not only this package can set it, so everything in it can be
+// ParseExtras reads the config. Not only this package can set it, so everything in it can be
 // missing or wrong.
-func parseExtras(config string) (x extras) {
+func ParseExtras(config string) (x Extras) {
 	_ = json.Unmarshal([]byte(config), &x, jsonform.Partial)
 	return x
 }
 
 // attribute returns the value of an attribute, or its default.
-func (x *extras) attribute(name string) string {
+func (x *Extras) attribute(name string) string {
 	if n, ok := numbers[name]; ok {
 		return cmp.Or(x.Attributes[name], strconv.Itoa(n.initial))
 	}
@@ -53,12 +47,12 @@ func (x *extras) attribute(name string) string {
 
 // hidesNothing says whether the visibility timeout of a queue is 0. lock is the config of its group,
 // which other tools may have changed since.
-func (x *extras) hidesNothing(lock string) bool {
+func (x *Extras) hidesNothing(lock string) bool {
 	return x.Attributes[attrVisibility] == "0" && lock == "1000"
 }
 
 // number returns the value of an attribute that is a number.
-func (x *extras) number(name string) int {
+func (x *Extras) number(name string) int {
 	n, err := strconv.Atoi(x.attribute(name))
 	if err != nil {
 		return numbers[name].initial
@@ -67,7 +61,7 @@ func (x *extras) number(name string) int {
 }
 
 // set changes attributes. An empty value removes one.
-func (x *extras) set(attributes map[string]string, now time.Time) {
+func (x *Extras) set(attributes map[string]string, now time.Time) {
 	if x.Attributes == nil {
 		x.Attributes = map[string]string{}
 	}
@@ -81,7 +75,7 @@ func (x *extras) set(attributes map[string]string, now time.Time) {
 const maxExtras = 1<<15 - 1
 
 // config returns the value of the topic config.
-func (x *extras) config() (string, *wire.Error) {
+func (x *Extras) config() (string, *wire.Error) {
 	text, err := json.Marshal(x, jsonform.Stable)
 	if err != nil {
 		return "", wire.InternalError.With("%v", err)
@@ -93,7 +87,7 @@ func (x *extras) config() (string, *wire.Error) {
 }
 
 // saved returns settings that store the extras.
-func (x *extras) saved() (queue.Settings, *wire.Error) {
+func (x *Extras) saved() (queue.Settings, *wire.Error) {
 	value, err := x.config()
 	return queue.Settings{Topic: map[string]string{ConfigExtras: value}}, err
 }
@@ -106,7 +100,7 @@ const (
 )
 
 // tag adds tags.
-func (x *extras) tag(tags map[string]string) *wire.Error {
+func (x *Extras) tag(tags map[string]string) *wire.Error {
 	if x.Tags == nil {
 		x.Tags = map[string]string{}
 	}

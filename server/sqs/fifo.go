@@ -62,7 +62,7 @@ func (c *change) setFifo(name, value string) *wire.Error {
 }
 
 // checkThroughput refuses a change after which the queue has a pair of attributes that SQS forbids.
-func (x *extras) checkThroughput(c change) *wire.Error {
+func (x *Extras) checkThroughput(c change) *wire.Error {
 	changed := c.attributes[attrScope] != "" || c.attributes[attrThroughput] != ""
 	if changed && x.attribute(attrThroughput) == "perMessageGroupId" && x.attribute(attrScope) != scopeGroup {
 		return wire.InvalidAttributeValue.With("%s perMessageGroupId needs %s %s.", attrThroughput, attrScope, scopeGroup)
@@ -78,7 +78,7 @@ func worksAsFifo(s queue.Settings) bool {
 }
 
 // addFifo adds the attributes that only FIFO queues have.
-func addFifo(attributes map[string]string, s queue.Settings, x extras) {
+func addFifo(attributes map[string]string, s queue.Settings, x Extras) {
 	attributes[attrFifo] = strconv.FormatBool(worksAsFifo(s))
 	attributes[attrContentBased] = strconv.FormatBool(s.Topic[queue.ConfigDeduplication] == queue.DeduplicateContent)
 	for name := range fifoChoices() {

@@ -287,7 +287,7 @@ type topic struct {
 	deduplicates bool
 	content      bool // see Topic.Content
 	hidesNothing bool // the visibility timeout is 0
-	extras       extras
+	extras       Extras
 }
 
 // anyTopic finds the topic of a queue, whatever the rights of the caller are.
@@ -297,7 +297,8 @@ func (h *Handler) anyTopic(ctx context.Context, name string) (topic, bool) {
 		return topic{}, false
 	}
 	return topic{
-		id: t.ID, delays: t.Delays, fifo: IsFifo(name), content: t.Content, hidesNothing: t.Extras.hidesNothing(t.Lock), extras: t.Extras.extras,
+		id: t.ID, delays: t.Delays, fifo: IsFifo(name), content: t.Content,
+		hidesNothing: t.Extras.hidesNothing(t.Lock), extras: t.Extras,
 		deduplicates: t.Deduplicates,
 	}, true
 }

@@ -200,7 +200,7 @@ func TestMoves(t *testing.T) {
 			t.Errorf("%s", got)
 		}
 		// A node that dies cannot say that its task has ended.
-		x := parseExtras(c.cluster.queues["dead"].configs[ConfigExtras])
+		x := ParseExtras(c.cluster.queues["dead"].configs[ConfigExtras])
 		x.Moves[0].Status = moveRunning
 		c.cluster.queues["dead"].configs[ConfigExtras], _ = x.config()
 		time.Sleep(moveSilent + time.Second)

@@ -94,7 +94,7 @@ func (c *call) startMove(ctx context.Context, r *wire.StartMessageMoveTaskReques
 	} else if len(sources) == 0 {
 		return nil, wire.InvalidParameterValue.With("Source queue must be configured as a Dead Letter Queue.")
 	}
-	err := c.changeExtras(ctx, source, queue.Settings{}, func(x *extras) *wire.Error {
+	err := c.changeExtras(ctx, source, queue.Settings{}, func(x *Extras) *wire.Error {
 		for _, other := range x.Moves {
 			if other = other.current(c.now()); other.active() {
 				return wire.UnsupportedOperation.With("There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
@@ -169,7 +169,7 @@ func (c *call) reportMove(source string, m *move) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.stopping), moveReport)
 	defer cancel()
 	m.Updated = c.now().UnixMilli()
-	err := c.changeExtras(ctx, source, queue.Settings{}, func(x *extras) *wire.Error {
+	err := c.changeExtras(ctx, source, queue.Settings{}, func(x *Extras) *wire.Error {
 		i := slices.IndexFunc(x.Moves, func(other move) bool { return other.ID == m.ID })
 		if i < 0 {
 			return noQueue(source) // it was deleted and created again
@@ -193,7 +193,7 @@ func (c *call) cancelMove(ctx context.Context, r *wire.CancelMessageMoveTaskRequ
 		return nil, unknown
 	}
 	result := &wire.CancelMessageMoveTaskResult{}
-	err = c.changeExtras(ctx, source, queue.Settings{}, func(x *extras) *wire.Error {
+	err = c.changeExtras(ctx, source, queue.Settings{}, func(x *Extras) *wire.Error {
 		for i := range x.Moves {
 			if now := x.Moves[i].current(c.now()); now.ID == id && now.active() {
 				x.Moves[i].Status, result.ApproximateNumberOfMessagesMoved = moveCancelling, now.Moved

@@ -54,7 +54,7 @@ func (c *call) createQueue(ctx context.Context, r *wire.CreateQueueRequest) (any
 // finish sets up the group of an existing queue, if its creator has failed before that or is still at
 // it. It returns false if the queue has other attributes than the request.
 func (c *call) finish(ctx context.Context, r *wire.CreateQueueRequest, wanted change, s queue.Settings) (bool, error) {
-	name, x := r.QueueName, parseExtras(s.Topic[ConfigExtras])
+	name, x := r.QueueName, ParseExtras(s.Topic[ConfigExtras])
 	groups, err := c.queues.Describe(ctx, name)
 	ofTopic := change{Settings: queue.Settings{Topic: wanted.Topic}, attributes: wanted.attributes}
 	if err == nil && len(groups[name][name]) == 0 && ofTopic.agrees(s, x) {
@@ -84,7 +84,7 @@ func (c *call) create(ctx context.Context, r *wire.CreateQueueRequest, wanted ch
 	if err := c.checkRedrive(ctx, r.QueueName, wanted); err != nil {
 		return err
 	}
-	var x extras
+	var x Extras
 	x.set(wanted.attributes, c.now())
 	if refused := x.checkThroughput(wanted); refused != nil {
 		return refused
@@ -157,7 +157,7 @@ func (c *call) setQueueAttributes(ctx context.Context, r *wire.SetQueueAttribute
 	if err := c.checkRedrive(ctx, name, wanted); err != nil {
 		return nil, err
 	}
-	return nil, c.changeExtras(ctx, name, wanted.Settings, func(x *extras) *wire.Error {
+	return nil, c.changeExtras(ctx, name, wanted.Settings, func(x *Extras) *wire.Error {
 		x.set(wanted.attributes, c.now())
 		return x.checkThroughput(wanted)
 	})
@@ -165,7 +165,7 @@ func (c *call) setQueueAttributes(ctx context.Context, r *wire.SetQueueAttribute
 
 // changeExtras changes the extras of a queue, and with them other configs. It calls f again if another
 // node has changed the extras meanwhile.
-func (c *call) changeExtras(ctx context.Context, name string, more queue.Settings, f func(*extras) *wire.Error) error {
+func (c *call) changeExtras(ctx context.Context, name string, more queue.Settings, f func(*Extras) *wire.Error) error {
 	select {
 	case c.changes <- struct{}{}:
 		defer func() { <-c.changes }()
@@ -183,12 +183,12 @@ func (c *call) changeExtras(ctx context.Context, name string, more queue.Setting
 // maxConflicts bounds the attempts of changeExtras. SDKs repeat the call after them.
 const maxConflicts = 100
 
-func (c *call) changeOnce(ctx context.Context, name string, more queue.Settings, f func(*extras) *wire.Error) error {
+func (c *call) changeOnce(ctx context.Context, name string, more queue.Settings, f func(*Extras) *wire.Error) error {
 	current, err := c.queues.Settings(ctx, name)
 	if err != nil {
 		return err
 	}
-	x := parseExtras(current.Topic[ConfigExtras])
+	x := ParseExtras(current.Topic[ConfigExtras])
 	if refused := f(&x); refused != nil {
 		return refused
 	}
@@ -208,7 +208,7 @@ func (c *call) getQueueAttributes(ctx context.Context, r *wire.GetQueueAttribute
 		return nil, err
 	}
 	if attributes == nil {
-		attributes = configured(name, current, parseExtras(current.Topic[ConfigExtras]))
+		attributes = configured(name, current, ParseExtras(current.Topic[ConfigExtras]))
 	}
 	if !c.config.DiskEncrypted {
 		attributes[attrSSE] = "false" // even if the disk was encrypted when the attribute was set

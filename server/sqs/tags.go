@@ -8,11 +8,13 @@ import (
 )
 
 func (c *call) tagQueue(ctx context.Context, r *wire.TagQueueRequest) (any, error) {
-	return nil, c.changeExtras(ctx, queueName(r.QueueUrl), queue.Settings{}, func(x *extras) *wire.Error { return x.tag(r.Tags) })
+	return nil, c.changeExtras(
+		ctx, queueName(r.QueueUrl), queue.Settings{}, func(x *Extras) *wire.Error { return x.tag(r.Tags) },
+	)
 }
 
 func (c *call) untagQueue(ctx context.Context, r *wire.UntagQueueRequest) (any, error) {
-	return nil, c.changeExtras(ctx, queueName(r.QueueUrl), queue.Settings{}, func(x *extras) *wire.Error {
+	return nil, c.changeExtras(ctx, queueName(r.QueueUrl), queue.Settings{}, func(x *Extras) *wire.Error {
 		for _, key := range r.TagKeys {
 			delete(x.Tags, key)
 		}
@@ -25,6 +27,6 @@ func (c *call) listQueueTags(ctx context.Context, r *wire.ListQueueTagsRequest) 
 	if err != nil {
 		return nil, err
 	}
-	x := parseExtras(current.Topic[ConfigExtras])
+	x := ParseExtras(current.Topic[ConfigExtras])
 	return &wire.ListQueueTagsResult{Tags: x.Tags}, nil
 }
