@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	"balsa/server/config"
-	"balsa/server/control/leadership"
 	"balsa/server/kafka/advertise"
-	"balsa/server/kafka/handler"
 )
 
 // guide gives a listener a Guide if it advertises localhost, and other machines reach it.
@@ -44,14 +42,8 @@ func (g guidedSocket) AnswerHTTP(client netip.Addr, r *http.Request) (status int
 	return g.guide.Answer(client, r)
 }
 
-// guidedMetadata is the metadata of a node whose address depends on the client.
-type guidedMetadata struct {
-	*leadership.View
-	guides map[string]*advertise.Guide // by the names of listeners
-}
-
-// clientMetadata returns the metadata for the handlers of requests.
-func (s *Server) clientMetadata() handler.Metadata {
+// ownAddress returns handler.Broker.OwnAddress: nil, unless this node's address depends on the client.
+func (s *Server) ownAddress() func(string, netip.Addr) (string, int32, bool) {
 	guides := map[string]*advertise.Guide{}
 	for _, l := range s.frontEnds.listeners {
 		if l.guide != nil {
@@ -59,15 +51,12 @@ func (s *Server) clientMetadata() handler.Metadata {
 		}
 	}
 	if len(guides) == 0 {
-		return s.leaders
+		return nil
 	}
-	return guidedMetadata{s.leaders, guides}
-}
-
-// OwnAddress is called by package handler.
-func (m guidedMetadata) OwnAddress(listener string, client netip.Addr) (host string, port int32, ok bool) {
-	if guide := m.guides[listener]; guide != nil {
-		return guide.AddressFor(client)
+	return func(listener string, client netip.Addr) (host string, port int32, ok bool) {
+		if guide := guides[listener]; guide != nil {
+			return guide.AddressFor(client)
+		}
+		return "", 0, false
 	}
-	return "", 0, false
 }

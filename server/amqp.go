@@ -63,7 +63,7 @@ func (s *Server) amqpConfig() amqp.Config {
 		Shares:    s.remote.ShareStates,
 		States:    s.queueStates,
 		Push:      s.frontEnds.push,
-		Control:   s.control.Do,
+		Control:   asNode(s.control.Do),
 		Client:    func(c access.Caller) *amqp.Client { return clients.of(anyHost(c, s.config.Authorize)) },
 		Rights:    s.newRights(),
 		Owners:    s.guard.owners,

@@ -2,12 +2,7 @@ package server
 
 import (
 	"context"
-	"errors"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"balsa/protocol/parts"
 	"balsa/server/archive/archiver"
 	"balsa/server/metadata"
 	"balsa/server/partition/replica"
@@ -36,20 +31,8 @@ func (s *Server) openArchive() (err error) {
 func (s *Server) runArchive(ctx context.Context) {
 	s.archive.Run(ctx, archiver.Cluster{
 		Host: s.host, Metadata: s.metadata.Group, Registered: s.controller.WaitRegistered,
-		RaiseFeature: s.raiseArchive, Peers: s.peers, Nodes: s.nodes, MayDelete: s.mayDeleteByAge,
+		RaiseFeature: func(ctx context.Context) error {
+			return s.controller.Raise(ctx, metadata.FeatureSet{Name: metadata.FeatureArchive, Level: 1})
+		}, Peers: s.peers, Nodes: s.nodes, MayDelete: s.mayDeleteByAge,
 	})
-}
-
-// raiseArchive switches metadata.FeatureArchive on. The controller first asks all brokers.
-func (s *Server) raiseArchive(ctx context.Context) error {
-	req := parts.RaiseFeature(metadata.FeatureArchive, 1)
-	answer, err := s.control.Do(ctx, req)
-	resp, ok := answer.(*kmsg.UpdateFeaturesResponse)
-	switch {
-	case !ok:
-		return err
-	case resp.ErrorCode != 0 && resp.ErrorMessage != nil:
-		return errors.New(*resp.ErrorMessage)
-	}
-	return kerr.ErrorForCode(resp.ErrorCode)
 }

@@ -36,7 +36,7 @@ func (s *Server) openGuard() error {
 		Authorizer: authorizer,
 		Configs:    s.resolver,
 		Groups:     s.coordinator,
-		Control:    s.control.DoFor,
+		Control:    s.control.Do,
 		Now:        time.Now,
 		Logger:     s.logger,
 	})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/extension"
 	"balsa/internal/memory"
 	"balsa/protocol/rules/bounds"
 	"balsa/server/kafka/network"
@@ -22,11 +21,9 @@ type LeveledHandler interface {
 	LogLevel() *slog.LevelVar
 }
 
-var _ extension.Leveled = LeveledHandler(nil)
-
 // logLevel returns the level of the broker's log, or nil if it cannot be changed.
 func (s *Server) logLevel() *slog.LevelVar {
-	if h, ok := s.logger.Handler().(extension.Leveled); ok {
+	if h, ok := s.logger.Handler().(LeveledHandler); ok {
 		return h.LogLevel()
 	}
 	return nil

@@ -156,7 +156,7 @@ func (s *Server) serveKafka() {
 func (s *Server) accept(l *clientListener) {
 	for _, socket := range l.sockets {
 		go func() {
-			if err := s.frontEnds.kafka.ServeSecure(socket, l.security); err != nil {
+			if err := s.frontEnds.kafka.Serve(socket, l.security); err != nil {
 				s.frontEnds.fail(fmt.Errorf("serve clients: %w", err))
 			}
 		}()

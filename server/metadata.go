@@ -10,13 +10,15 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/internal/memory"
+	"balsa/protocol/acl"
 	"balsa/raft"
 	"balsa/server/control/controller"
 	"balsa/server/control/leadership"
 	"balsa/server/control/membership"
 	"balsa/server/metadata"
-	"balsa/server/node/peer"
 )
 
 // rebuildRemedy says how a node gets its metadata back.
@@ -79,15 +81,12 @@ func (s *Server) openController() error {
 		Cluster: s.identity.ClusterID,
 		Propose: controller.FromGroup(s.metadata.Group),
 		Confirm: s.metadata.ConfirmLeadership,
-		Call:    s.peers.CallEncoded,
+		Peers:   s.peers,
 		Nonce:   randv2.Uint64,
 		Logger:  s.logger,
 
 		ClockAgreed: s.nodes.ClockAgreed,
 	})
-	s.peers.HandleEncoded(controller.Service, s.controller.Serve)
-	s.peers.HandleEncoded(controller.FeaturesService, controller.ServeFeatures)
-	peer.Handle(s.peers, controller.ProcessService, s.controller.ServeProcess)
 	s.control = leadership.NewAwaitingController(s.controller, s.peers, s.leaderTable, s.nodes)
 	return nil
 }
@@ -102,7 +101,7 @@ func (s *Server) registration() (metadata.Broker, error) {
 	b := metadata.Broker{
 		ID: s.node, Host: first.Host, Port: first.Port, PeerAddress: s.config.PeerAddress(), Rack: s.config.Rack,
 	}
-	if len(endpoints) > 1 || first.Name != metadata.ClientListener { // that one alone needs no security.version
+	if len(endpoints) > 1 || first.Name != metadata.ClientListener {
 		b.Endpoints = endpoints
 	}
 	if _, err := rand.Read(b.Incarnation[:]); err != nil {
@@ -119,4 +118,11 @@ func (s *Server) runController(ctx context.Context) {
 		s.controller.Run(ctx)
 	case <-ctx.Done():
 	}
+}
+
+// asNode returns a controller's Do for the requests that the node makes itself.
+func asNode(
+	do func(context.Context, acl.Principal, kmsg.Request) (kmsg.Response, error),
+) func(context.Context, kmsg.Request) (kmsg.Response, error) {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) { return do(ctx, acl.Anonymous, req) }
 }

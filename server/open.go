@@ -128,7 +128,7 @@ func (s *Server) reach() remote.Config {
 		Image:   s.machine.Image,
 		Leader:  s.leaderTable.Leader,
 		Alive:   s.nodes.Reaches,
-		Control: s.control.Do,
+		Control: asNode(s.control.Do),
 		Logger:  s.logger,
 	}
 }
@@ -147,7 +147,7 @@ func (s *Server) openReplicas() (err error) {
 		Journal:   s.storage.journal,
 		Budget:    s.storage.budget,
 		Host:      s.host,
-		Call:      s.peers.CallEncoded,
+		Peers:     s.peers,
 		Resolver:  s.resolver,
 		Shards:    s.coordinator,
 		DeadLetters: &remote.DeadLetters{
@@ -174,11 +174,9 @@ func (s *Server) openReplicas() (err error) {
 		return err
 	}
 	s.host.SetRepairer(s.manager)
-	s.peers.HandleEncoded(partition.CleanedService, s.manager.ServeCleaned)
 	s.remote = remote.Serve(reach, s.manager, s.coordinator)
 	s.queueStates = queuestate.New(queuestate.Config{
 		Peers: s.peers, Resolver: s.resolver, Partitions: s.manager, Leader: reach.Leader, Alive: reach.Alive,
-		Leaders05: queuestate.Leaders05{Shares: s.remote.ShareStates, Extents: s.remote.Extents.All},
 	})
 	return nil
 }
@@ -211,7 +209,7 @@ func (s *Server) openJournal() (err error) {
 func (s *Server) openCoordinator() (err error) {
 	reach := s.reach()
 	s.markers = remote.NewMarkers(reach)
-	s.producerIDs = controller.NewProducerIDs(s.node, s.control.Do)
+	s.producerIDs = controller.NewProducerIDs(s.node, asNode(s.control.Do))
 	s.coordinator, err = coordinator.New(coordinator.Config{
 		Node:          s.node,
 		Group:         groupConfig(s.config.Groups, s.config.Log),
@@ -221,7 +219,7 @@ func (s *Server) openCoordinator() (err error) {
 		ProducerIDs:   s.producerIDs,
 		Complete:      s.markers.Complete,
 		Shares:        &remote.ShareStates{Config: reach},
-		CreateTopics:  s.control.Do,
+		CreateTopics:  asNode(s.control.Do),
 		Keeps:         s.keepsRecords,
 		Bounds:        s.bounds,
 		ClockAgreed:   s.nodes.ClockAgreed,
@@ -254,7 +252,7 @@ func (s *Server) openBackground() error {
 		Replicas:  s.manager,
 		Nodes:     s.nodes,
 		Watch:     s.machine.Watch,
-		Control:   s.controller.Do,
+		Control:   asNode(s.controller.Do),
 		Serving:   s.stage.isReady,
 		JoinsWith: s.joinsWith,
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/queue"
 	"balsa/raft"
 	"balsa/server/config"
@@ -60,7 +61,7 @@ func (s stage) Request(_ context.Context, req kmsg.Request) (kmsg.Response, erro
 	if describe, ok := req.(*kmsg.DescribeConfigsRequest); ok {
 		return s.resolver.DescribeConfigs(metadata.NewImage(), describe), nil
 	}
-	decision, err := s.decider.Decide(metadata.NewImage(), req)
+	decision, err := s.decider.Decide(metadata.NewImage(), acl.Anonymous, req)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
 	}

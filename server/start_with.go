@@ -47,7 +47,7 @@ func (s *Server) createInitial(ctx context.Context) {
 
 // keepMore lets the existing things of StartWith keep as much as that asks for.
 func (s *Server) keepMore(ctx context.Context) error {
-	return initial.KeepMore(ctx, s.wanted(), s.initialConfig(), s.controller.Do)
+	return initial.KeepMore(ctx, s.wanted(), s.initialConfig(), asNode(s.controller.Do))
 }
 
 func (s *Server) wanted() *initial.Wanted {

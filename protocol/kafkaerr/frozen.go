@@ -3,8 +3,6 @@ package kafkaerr
 import (
 	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // This file has the texts that released programs send or search for. Never change them. Clients and
@@ -72,9 +70,3 @@ func NamesConfig(err error, name string) bool { return strings.Contains(err.Erro
 func UnknownConfig(err error, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return NamesConfig(err, "config name: "+p) })
 }
-
-// UnknownSkipOverlap says whether a broker of 0.3 has refused that field of a schedule.
-func UnknownSkipOverlap(err error) bool { return NamesConfig(err, `unknown field "skip_overlap"`) }
-
-// Undecodable says whether the text of an AMQP error shows that a controller of 0.4 could not read a request.
-func Undecodable(text string) bool { return strings.Contains(text, kerr.InvalidRequest.Message) }

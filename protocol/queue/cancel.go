@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol/kafkaerr"
-	"balsa/protocol/rules/queueing"
 	"balsa/protocol/tagged"
 )
 
@@ -43,20 +42,19 @@ type Cancellation struct {
 const maxCancels = 32
 
 // Cancel takes back messages that wait, whether they are due or delayed. No group of their queue gets
-// them afterwards, and they do not become dead letters. From level 6 of queue.version on, that holds for
-// later groups too. It returns a result for each id, in their order.
+// them afterwards, and they do not become dead letters. That holds for later
+// groups too. It returns a result for each id, in their order.
 //
 // Cancel needs the rights of a worker, and passes over groups that the client may not describe. After
-// an error it has cancelled nothing: *NotFoundError, *NotQueueError, *GroupError, *LevelError.
+// an error it has cancelled nothing: *NotFoundError, *NotQueueError, *GroupError.
 func (q *Queues) Cancel(ctx context.Context, ids ...ID) ([]Cancellation, error) {
-	return q.changeMessages(ctx, messageChange{tagged.Cancel, jobsLevel, "cancelling a message"}, ids)
+	return q.changeMessages(ctx, tagged.Cancel, ids)
 }
 
 // CancelRunning is Cancel, also for messages in flight. Their workers are not interrupted, but the
 // messages get no further delivery and no dead letter.
 func (q *Queues) CancelRunning(ctx context.Context, ids ...ID) ([]Cancellation, error) {
-	how := messageChange{tagged.CancelRunning, queueing.MarksLevel, "cancelling a running job"}
-	return q.changeMessages(ctx, how, ids)
+	return q.changeMessages(ctx, tagged.CancelRunning, ids)
 }
 
 // Promotion is the result of Promote for one message. It is due for its Groups.
@@ -65,17 +63,10 @@ type Promotion = Cancellation
 // Promote makes delayed messages due now, including retries. They keep their ids and delivery
 // counts. A message that is due already is no error. Promote has the same rights and errors as Cancel.
 func (q *Queues) Promote(ctx context.Context, ids ...ID) ([]Promotion, error) {
-	return q.changeMessages(ctx, messageChange{tagged.Promote, queueing.MarksLevel, "promoting a message"}, ids)
+	return q.changeMessages(ctx, tagged.Promote, ids)
 }
 
-// messageChange is an operation on a message that needs no receipt.
-type messageChange struct {
-	tag   uint32
-	level int16  // of queueFeature
-	what  string // see LevelError
-}
-
-func (q *Queues) changeMessages(ctx context.Context, how messageChange, ids []ID) ([]Cancellation, error) {
+func (q *Queues) changeMessages(ctx context.Context, tag uint32, ids []ID) ([]Cancellation, error) {
 	topics, groups := map[string]topic{}, map[string][]string{}
 	for _, id := range ids {
 		var err error
@@ -94,16 +85,13 @@ func (q *Queues) changeMessages(ctx context.Context, how messageChange, ids []ID
 			return nil, err
 		}
 	}
-	if err := q.needLevel(ctx, how.level, how.what); err != nil {
-		return nil, err
-	}
 	results := make([]Cancellation, len(ids))
 	slots := make(chan struct{}, maxCancels)
 	var running sync.WaitGroup
 	for i, id := range ids {
 		slots <- struct{}{}
 		running.Go(func() {
-			results[i] = q.changeMessage(ctx, how.tag, topics[id.Queue], groups[id.Queue], id)
+			results[i] = q.changeMessage(ctx, tag, topics[id.Queue], groups[id.Queue], id)
 			<-slots
 		})
 	}

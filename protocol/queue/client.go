@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/extension"
 	"balsa/log/batch"
 	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/queueing"
 )
 
 // Client sends requests to a cluster. *kgo.Client implements it. So does *gateway.Client, which
@@ -22,6 +22,15 @@ type Client[B kmsg.Requestor] interface {
 	kmsg.Requestor
 	// Broker returns the broker with this id.
 	Broker(id int) B
+}
+
+// NearClient is a Client in the process of a broker.
+type NearClient interface {
+	// Node returns the id of that broker. Requests to it need no connection.
+	Node() int32
+	// Leaders describes a topic by that broker's metadata, without a request. ok is false unless the
+	// caller may describe the topic, and each partition has a leader. A Metadata request then says why.
+	Leaders(topic string) (_ queueing.Leaders, ok bool)
 }
 
 // Queues manages the queues of a cluster, and the messages in them. Its methods are safe for
@@ -37,10 +46,8 @@ type Queues struct {
 	client kmsg.Requestor
 	broker func(id int32) kmsg.Requestor // Client.Broker
 	near   int32                         // the broker in this process, or -1
-	local  extension.NearClient          // nil: there is no such broker
+	local  NearClient                    // nil: there is no such broker
 	cursor atomic.Uint32                 // chooses the partition of the next messages without a key
-
-	level atomic.Int32 // the cluster has at least this level of queueFeature
 
 	// decoding bounds the fetches that decompress at once. More would only take more memory.
 	decoding chan struct{}
@@ -60,7 +67,7 @@ const DefaultPatience = 30 * time.Second
 func New[B kmsg.Requestor](client Client[B]) *Queues {
 	q := &Queues{client: client, broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) }, near: -1}
 	q.decoding = make(chan struct{}, runtime.GOMAXPROCS(0))
-	if c, ok := any(client).(extension.NearClient); ok {
+	if c, ok := any(client).(NearClient); ok {
 		q.near, q.local = c.Node(), c
 	}
 	return q

@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -162,7 +161,7 @@ func (q *Queues) deleteQueues(ctx context.Context, groups shareGroups, queues ..
 		return err
 	}
 	for _, queue := range queues {
-		if err := cmp.Or(q.deleteGroups(ctx, queue, named[queue].Own), q.forget(ctx, queue, named[queue])); err != nil {
+		if err := q.deleteGroups(ctx, queue, named[queue].Own); err != nil {
 			return &PartialError{err}
 		}
 	}
@@ -208,30 +207,4 @@ func (q *Queues) deleteTopics(ctx context.Context, queues map[string]queueing.De
 		return fmt.Errorf("delete queue %s: %w", names, err)
 	}
 	return nil
-}
-
-// forget removes the configs of a deleted queue's groups, if the brokers ignore tagged.Groups. A new
-// queue of the same name must not inherit them.
-func (q *Queues) forget(ctx context.Context, queue string, groups queueing.DeletedGroups) error {
-	if removed, err := hasLevel(ctx, queueing.MarksLevel, q.client); removed || err != nil {
-		return err
-	}
-	all, err := q.topicConfigsOf(ctx, queue, groups.Others)
-	if err != nil {
-		return err
-	}
-	for _, group := range groups.Own {
-		v, err := q.groupValues(ctx, group)
-		if err != nil {
-			return err
-		}
-		set := map[string]string{}
-		for name := range v.all {
-			if v.isSet(name) {
-				set[name] = ""
-			}
-		}
-		all = append(all, ofGroup(group, set))
-	}
-	return q.alter(ctx, false, withConfigs(all)...)
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"context"
 	"strconv"
 	"time"
 
@@ -25,11 +26,10 @@ func DeduplicationID(id string) kgo.RecordHeader {
 	return kgo.RecordHeader{Key: deduplicationHeader, Value: []byte(id)}
 }
 
-// MaxDelay is how far ahead all brokers honour a delivery time. It also bounds visibility timeouts,
-// and the delay of a released message.
+// MaxDelay bounds visibility timeouts, and the delay of a released message.
 const MaxDelay = 12 * time.Hour
 
-// MaxFarDelay is how far ahead brokers honour a delivery time if Queues.CheckDelay succeeds: ten years.
+// MaxFarDelay is how far ahead brokers honour a delivery time: ten years.
 const MaxFarDelay = 3653 * 24 * time.Hour
 
 // Delay returns the header of a message that is delivered after d, counted from when the broker
@@ -92,4 +92,12 @@ func sizeOf(record *kgo.Record) int {
 		size += headerOverhead + len(h.Key) + len(h.Value)
 	}
 	return size
+}
+
+// CheckDelay returns ErrTooFar if the brokers would not hold a message back for as long as d.
+func (*Queues) CheckDelay(_ context.Context, d time.Duration) error {
+	if d > MaxFarDelay {
+		return ErrTooFar
+	}
+	return nil
 }

@@ -166,23 +166,6 @@ func (q *Queues) changeSchedule(ctx context.Context, queue, name, value string) 
 func (q *Queues) alterSchedule(ctx context.Context, queue, name, value string) error {
 	err := q.setGroupConfigs(ctx, queue, map[string]string{schedule.ConfigPrefix + name: value}, false)
 	err = errors.Unwrap(err) // without the words about the group
-	switch {
-	case errors.Is(err, kerr.InvalidConfig) && kafkaerr.UnknownConfig(err, schedule.ConfigPrefix):
-		err = &kafkaerr.Error{
-			Err:  kerr.UnsupportedVersion,
-			Text: "a broker does not know schedules: they need a release with schedules on all brokers",
-		}
-	case errors.Is(err, kerr.InvalidConfig) && kafkaerr.UnknownSkipOverlap(err):
-		err = &kafkaerr.Error{
-			Err:  kerr.UnsupportedVersion,
-			Text: "a broker cannot skip overlapping ticks: upgrade all brokers",
-		}
-	case errors.Is(err, kerr.UnsupportedVersion): // the controller's reason is lost if a broker forwards the request
-		err = &kafkaerr.Error{
-			Err:  err,
-			Text: "a broker is too old for this schedule, or is down and cannot say so: the controller's log names it",
-		}
-	}
 	if err != nil {
 		return fmt.Errorf("schedule %s of queue %s: %w", name, queue, err)
 	}

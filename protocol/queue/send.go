@@ -14,7 +14,6 @@ import (
 // replicas. It sets their partitions, offsets and timestamps. It returns one result for each
 // message, in the order of the messages. Send does not create the queue. IsDuplicate says
 // whether a queue that deduplicates has dropped a message. A full queue takes the messages that fit.
-// A message whose delay the brokers would cut short gets a *LevelError.
 //
 // Concurrent calls share requests. While messages are on their way to a queue, the messages of
 // later calls gather. Then they leave together. A call that is alone waits for nobody.

@@ -14,7 +14,6 @@ import (
 	"balsa/log/batch"
 	"balsa/protocol"
 	"balsa/protocol/kafkaerr"
-	"balsa/protocol/rules/queueing"
 	"balsa/protocol/tagged"
 )
 
@@ -55,9 +54,6 @@ func (r *sendRound) run(ctx context.Context, calls ...*sendCall) {
 		setResults(r.messages, stored{first: -1}, err)
 		return
 	}
-	if t.isQueue {
-		r.refuseLongDelays(ctx)
-	}
 	var sending sync.WaitGroup
 	parts := r.place(t)
 	for partition, messages := range parts {
@@ -69,23 +65,6 @@ func (r *sendRound) run(ctx context.Context, calls ...*sendCall) {
 	}
 	sending.Wait()
 	r.release(r.producer)
-}
-
-// refuseLongDelays takes the messages out of the round that would be delivered too early.
-func (r *sendRound) refuseLongDelays(ctx context.Context) {
-	now := time.Now().UnixMilli()
-	refusal := sync.OnceValue(func() error { return r.CheckDelay(ctx, MaxFarDelay) })
-	r.messages = slices.DeleteFunc(r.messages, func(m *outgoing) bool {
-		checker := queueing.HeaderChecker{Now: now, Ranks: true}
-		for _, h := range m.record.Headers {
-			_ = checker.Add(h.Key, h.Value) // the leader decides about invalid headers
-		}
-		if checker.Ahead() <= MaxDelay.Milliseconds() || refusal() == nil {
-			return false
-		}
-		setResults([]*outgoing{m}, stored{first: -1}, refusal())
-		return true
-	})
 }
 
 // stored is the answer to a batch.

@@ -144,7 +144,7 @@ const (
 	// Activity is a queueing.ActivityRequest, and in the response a queueing.ActivityResponse.
 	Activity = 10040 // DescribeClusterRequest, DescribeClusterResponse
 	// Topology reads the AMQP topology. The response has routing.Entries, with policies only if the
-	// request has a value. See also routing.WithSources and routing.DescribeQueues.
+	// request has a value. See also routing.DescribeQueues.
 	Topology = 10050 // DescribeClusterRequest, DescribeClusterResponse
 	// Traffic reads the counts of AMQP's exchanges. It has no value in a request, and routing.Traffic in
 	// the response.

@@ -14,7 +14,7 @@ import (
 
 var routingVerbs = map[routing.Verb]string{
 	routing.Declare: "declare", routing.Verify: "verify", routing.Delete: "delete", routing.DeleteUnused: "delete",
-	routing.SetPolicy: "import", routing.Use: "use", routing.Expire: "expire", routing.Restore: "restore",
+	routing.SetPolicy: "import", routing.Expire: "expire", routing.Restore: "restore",
 }
 
 // routingSubjects is subjectsOf for operations on the topology, without their arguments. To start or

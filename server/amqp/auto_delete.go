@@ -3,7 +3,6 @@ package amqp
 import (
 	"time"
 
-	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 	"balsa/server/metadata"
 	"balsa/server/stats/queuestate"
@@ -17,9 +16,6 @@ const pollPause = 5 * time.Second
 // its leaders know of no worker of another protocol. Otherwise it expires later: see expires.go.
 func (s *Server) sparePolledQueues(ops []routing.Operation) {
 	image := s.Machine.Image()
-	if image.Feature(metadata.FeatureQueue) < queueing.SourcesLevel {
-		return
-	}
 	var topics []*metadata.Topic
 	removals := map[string][]*routing.Operation{}
 	for i, op := range ops {

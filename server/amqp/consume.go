@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"balsa/protocol/amqp"
-	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 	"balsa/server/metadata"
 	"balsa/server/queue/flow"
@@ -101,8 +100,7 @@ func (c *consumer) readArguments(arguments amqp.Table) (err *amqp.Error) {
 	c.priority = number("x-priority")
 	image := c.channel.server.Machine.Image()
 	if q := image.Routing.Queue(c.queue.Topic()); q.SingleActive() {
-		// Below that level, a leader may let the new consumer begin while the earlier one holds messages.
-		if !q.Quorum() || image.Feature(metadata.FeatureQueue) < queueing.SourcesLevel {
+		if !q.Quorum() {
 			c.priority = 0
 		}
 		c.entry.Rank = routing.AskRank(c.priority)

@@ -68,11 +68,10 @@ func (q *expiring) noteUse(at time.Time) {
 
 // expireQueues deletes the queues whose time has passed, until ctx ends.
 func (s *Server) expireQueues(ctx context.Context) {
-	var old controller05
 	timers.Every(ctx, expiryInterval, func() {
 		image := s.Machine.Image()
 		due := s.expiry.due(image, s.controller() == s.Peers.Node(), time.Now())
-		if old.keepQueues(ctx, s, image); len(due) == 0 {
+		if len(due) == 0 {
 			return
 		}
 		options, asked := queuestate.Options{Use: true, Confirm: queuestate.ConfirmAll}, time.Now()
@@ -143,7 +142,7 @@ func (e *expiry) decide(
 	defer e.mu.Unlock()
 	for i, t := range due {
 		q, state := e.queues[t.Name], states[i]
-		if !state.Known || state.Old || now.Sub(asked) > maxExpiryGap {
+		if !state.Known || now.Sub(asked) > maxExpiryGap {
 			q.postpone(now)
 			continue
 		}
@@ -214,11 +213,8 @@ func (c *conn) renew(name routing.Name) *amqp.Error {
 	var err error
 	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {
 		err = s.sendRenewal(c.alive, name.Topic())
-		return err != nil && !queuestate.IsOldRelease(s.Machine.Image(), err)
+		return err != nil
 	})
-	if queuestate.IsOldRelease(s.Machine.Image(), err) {
-		return s.do(nil, storeUse(q))
-	}
 	return queueError(name, err)
 }
 

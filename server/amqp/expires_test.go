@@ -61,12 +61,11 @@ func TestExpiry(t *testing.T) {
 		"a declaration":    {at6: func(w *expiryWorld) { _ = w.renew(t.Context(), "q") }, want: 16},
 		"a consumer":       {at6: func(w *expiryWorld) { w.put(&routing.Consumer{Queue: w.entry.Name}) }, want: never},
 		"a silent leader":  {at6: func(w *expiryWorld) { w.state.Known = false }, want: never},
-		"a leader of 0.5":  {at6: func(w *expiryWorld) { w.state.Old = true }, want: never},
 		"no controller":    {at6: func(w *expiryWorld) { w.follower = true }, want: never},
 		"no group yet":     {at6: func(w *expiryWorld) { w.state.Group = "" }, want: 40},
 		"a paused process": {at6: func(*expiryWorld) { time.Sleep(20 * time.Second) }, want: 36},
 		"a new controller": {at6: func(w *expiryWorld) { w.due(w.image, false, time.Now()) }, want: 16},
-		"a use by 0.5": {at6: func(w *expiryWorld) {
+		"another value of Used": {at6: func(w *expiryWorld) {
 			w.put(&routing.Queue{Name: w.entry.Name, Arguments: w.entry.Arguments, Used: 7})
 		}, want: 16},
 		"a spared queue": {at6: spare, want: 12},

@@ -2,7 +2,6 @@ package amqp
 
 import (
 	"io"
-	"log/slog"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -12,7 +11,7 @@ import (
 	"balsa/protocol/rules/bounds"
 	"balsa/raft"
 	"balsa/server/metadata"
-	"balsa/server/node/peer"
+	"balsa/server/node/peer/peertest"
 	"balsa/server/queue/push"
 )
 
@@ -29,12 +28,12 @@ func TestOutputEndsWithTheLease(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var guard *bounds.Guard
-			image, logger := metadata.NewImage(), slog.New(slog.DiscardHandler)
+			image := metadata.NewImage()
 			for id := range test.brokers {
 				image.Brokers[id] = metadata.Broker{}
 			}
 			leases := push.New(push.Config{
-				Peers: peer.New(peer.CallFunc(nil), logger), Image: func() *metadata.Image { return image },
+				Peers: new(peertest.Network).Node(raft.NoNode), Image: func() *metadata.Image { return image },
 			})
 			s := &Server{Config: Config{Push: leases}, life: t.Context(), outbound: guard.Ledger(bounds.AMQPMessages)}
 			near, client := net.Pipe()

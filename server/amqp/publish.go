@@ -186,6 +186,5 @@ func (p *publishing) copyFor(image *metadata.Image, t *metadata.Topic, record kg
 	if p.Properties.Has(amqp.Priority) {
 		level = p.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
 	}
-	ttl := image.Routing.SenderTTL(t.Name, image.Feature(metadata.FeatureQueue))
-	return routing.WithTTL(routing.WithPriority(record, level), ttl)
+	return routing.WithPriority(record, level)
 }

@@ -91,7 +91,7 @@ func (w *sweeper) due(image *metadata.Image, controls bool) (ops []routing.Opera
 	}
 	watched := map[routing.Process]bool{}
 	for p := range w.lists.queues {
-		if controls && p != w.own && !w.mayNotRenew(image, p) {
+		if controls && p != w.own {
 			watched[p] = true
 		}
 	}

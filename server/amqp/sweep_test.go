@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
 	"balsa/server/metadata"
@@ -18,21 +17,16 @@ func TestSweep(t *testing.T) {
 	own, closed := holderAt(1, 1), holderAt(1, 2)
 	renews, answers, silent := holderAt(0, 1), holderAt(2, 1), holderAt(3, 1)
 	for name, c := range map[string]struct {
-		holder                     routing.Holder
-		follower, upgrading, swept bool
+		holder          routing.Holder
+		follower, swept bool
 	}{
 		"an open connection":             {holder: own},
 		"a closed connection":            {holder: closed, follower: true, swept: true},
 		"a silent node with a lease":     {holder: renews},
 		"an ended lease":                 {holder: answers, swept: true},
 		"an ended lease, for a follower": {holder: silent, follower: true},
-		"a live node of release 0.5":     {holder: answers, upgrading: true},
-		"a silent node of release 0.5":   {holder: silent, upgrading: true, swept: true},
 	} {
 		image := metadata.NewImage()
-		if !c.upgrading {
-			image.Features = map[string]int16{metadata.FeatureQueue: queueing.SourcesLevel}
-		}
 		for node := range raft.NodeID(4) {
 			image.Brokers[node] = metadata.Broker{Incarnation: [16]byte{1}}
 		}

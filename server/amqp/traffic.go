@@ -111,7 +111,6 @@ func (s *Server) Traffic(ctx context.Context) Traffic {
 		}
 		addReadings(sum.exchanges, r.exchanges)
 		addReadings(sum.streams, r.streams)
-		addReadings(sum.streams, r.streams05(image))
 	})
 	if slices.Sort(t.Silent); len(t.Silent) > 0 {
 		return t
@@ -150,16 +149,11 @@ const trafficService peer.Service[peer.Empty, readings] = peer.Traffic
 type readings struct {
 	exchanges map[routing.Name]reading
 	streams   map[metadata.TopicID]reading
-	topics05  readings05
 }
 
 // Fields implements wire.Message.
 func (r *readings) Fields(f *wire.Fields) {
-	version := uint8(2) // release 0.5 must not read it, or it would miss this node's counts of queues
-	if wire.Byte(f, &version); version != 2 {
-		r.read05(f, version)
-		return
-	}
+	f.Version(2)
 	readingFields(f, &r.exchanges, func(n *routing.Name) {
 		f.Str(&n.VHost)
 		f.Str(&n.Name)

@@ -61,9 +61,6 @@ func explain(err error) *plainError {
 			"To move or delete a message is to receive it. Resume the queue first, or cancel the message.",
 		}
 	}
-	if _, ok := errors.AsType[*queue.LevelError](err); ok {
-		return &plainError{http.StatusConflict, "The cluster is not ready for this", err.Error()}
-	}
 	if stalled, ok := errors.AsType[*operator.ArchiveError](err); ok {
 		return &plainError{
 			http.StatusServiceUnavailable, fmt.Sprintf("Old messages of partition %d are in the archive, which fails or is slow", stalled.Partition.Number),

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol/acl"
+	"balsa/protocol/rules/bounds"
 )
 
 // creationOf returns a request for an ACL, which lets User:a read topic t unless changes say
@@ -103,17 +104,21 @@ func TestCreateACLs(t *testing.T) {
 // TestACLLimits: there is a limit for the ACLs of a cluster, and Kafka's limit for one request.
 func TestACLLimits(t *testing.T) {
 	w := newWorld(t, 1)
-	many := make([]acl.Binding, MaxACLs-1)
+	many := make([]acl.Binding, bounds.MaxACLs-1)
 	for i := range many {
 		many[i] = acl.Binding{Type: 2, Pattern: 3, Name: fmt.Sprintf("many %d", i), Principal: "User:a", Host: "*", Operation: 3}
 	}
 	w.image = w.image.Apply(w.image.Version+1, []Record{ACLsCreated{many}})
 	other := creationOf(func(c *kmsg.CreateACLsRequestCreation) { c.Principal = "User:b" })
 	r := w.createACLs(creationOf(), creationOf(), other)
-	if r[0].ErrorCode != 0 || r[1].ErrorCode != 0 || r[2].ErrorCode != kerr.PolicyViolation.Code || w.image.ACLs.Len() != MaxACLs {
+	if r[0].ErrorCode != 0 || r[1].ErrorCode != 0 || r[2].ErrorCode != kerr.PolicyViolation.Code ||
+		w.image.ACLs.Len() != bounds.MaxACLs {
 		t.Errorf("%+v; %d ACLs", r, w.image.ACLs.Len())
 	}
-	if d := w.deleteACLs(deletionOf()); d[0].ErrorCode != kerr.InvalidRequest.Code || w.image.ACLs.Len() != MaxACLs {
+	if d := w.deleteACLs(
+		deletionOf(),
+	); d[0].ErrorCode != kerr.InvalidRequest.Code ||
+		w.image.ACLs.Len() != bounds.MaxACLs {
 		t.Errorf("all at once: code %d, %d ACLs left", d[0].ErrorCode, w.image.ACLs.Len())
 	}
 	creations := make([]kmsg.CreateACLsRequestCreation, maxACLsPerRequest+1)

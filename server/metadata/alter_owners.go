@@ -12,9 +12,6 @@ import (
 	"balsa/server/metadata/owner"
 )
 
-// OwnersLevel is the level of security.version from which the metadata keeps owners.
-const OwnersLevel = 2
-
 const (
 	// maxOwned bounds the holds, workers, routes and schedules of one group.
 	maxOwned = 20_000
@@ -26,14 +23,9 @@ const (
 
 // nextOwners returns the owners of a group after a request about its configs. tags are those of the
 // group's resource in the request, and configs are the configs after it.
-//
-// Without OwnersLevel they do not change, because some broker may not be able to read the records.
 func (img *Image) nextOwners(
 	group string, configs map[string]string, tags *kmsg.Tags,
 ) (map[owner.Key]owner.Owner, *failure) {
-	if img.Feature(FeatureSecurity) < OwnersLevel {
-		return img.Owners[group], nil
-	}
 	edit, err := owner.EditIn(tags)
 	if err != nil {
 		return nil, failf(kerr.InvalidRequest, "%v", err)

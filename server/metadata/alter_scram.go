@@ -13,10 +13,6 @@ import (
 )
 
 const (
-	// MaxSCRAMUsers bounds the users with SCRAM credentials.
-	//
-	// Deprecated: the broker does not read it. Its refusal of a further user names the limit.
-	MaxSCRAMUsers = bounds.MaxUsers
 
 	// MinSCRAMIterations is Kafka's lower limit for the iterations of both mechanisms.
 	MinSCRAMIterations = 4096
@@ -38,7 +34,7 @@ type scramKey struct {
 
 // alterSCRAM answers AlterUserScramCredentials. Unlike Kafka it lets a request change both
 // mechanisms of a user.
-func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequest, old *OldBroker) Decision {
+func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequest) Decision {
 	changes := map[string]*scramChange{}
 	seen := map[scramKey]bool{}
 	var users []string // in the order of the answer
@@ -55,8 +51,6 @@ func (d *Decider) alterSCRAM(img *Image, req *kmsg.AlterUserSCRAMCredentialsRequ
 			c.failed = failf(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		case f != nil:
 			c.failed = f
-		case old != nil:
-			c.failed = old.failure()
 		case img.SCRAM[key.user] == nil && len(c.records) == 0:
 			c.failed = d.budget.takeUndivided(bounds.Users, 1)
 		}

@@ -17,10 +17,6 @@ import (
 )
 
 const (
-	// MaxTokens is how many delegation tokens one user can have, including expired ones.
-	//
-	// Deprecated: the broker does not read it. Its refusal of a further token names the limit.
-	MaxTokens = bounds.MaxUserTokens
 	// maxRenewers bounds the renewers of a token.
 	maxRenewers = 100
 
@@ -36,7 +32,7 @@ const (
 
 // createToken answers CreateDelegationToken for a principal. The token belongs to it, unless the
 // request names another owner.
-func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest, by acl.Principal, old *OldBroker) Decision {
+func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest, by acl.Principal) Decision {
 	now, accessKey := d.Now().UnixMilli(), protocol.HasTag(&req.UnknownTags, tagged.AccessKey)
 	t := DelegationToken{ID: TopicID(d.uuid()).String(), Owner: TokenOwner(req, by), Requester: by, IssueTime: now}
 	resp := req.ResponseKind().(*kmsg.CreateDelegationTokenResponse)
@@ -51,9 +47,6 @@ func (d *Decider) createToken(img *Image, req *kmsg.CreateDelegationTokenRequest
 	// Role:admin would make its holder User:admin.
 	case slices.ContainsFunc(append(slices.Clone(t.Renewers), t.Owner), func(p acl.Principal) bool { return p.Type != acl.Anonymous.Type }):
 		resp.ErrorCode = kerr.InvalidPrincipalType.Code
-		return Decision{Response: resp}
-	case old != nil:
-		resp.ErrorCode = old.failure().code()
 		return Decision{Response: resp}
 	case len(req.Renewers) > maxRenewers || t.tooLong(),
 		accessKey && img.accessKeys(t.Owner, time.UnixMilli(now)) >= MaxAccessKeys:

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/raft"
 )
 
@@ -73,14 +74,14 @@ func TestRegistrationNeedsTheFinalizedFeatures(t *testing.T) {
 			t.Fatal(err)
 		}
 		req.Features = slices.DeleteFunc(req.Features, func(f kmsg.BrokerRegistrationRequestFeature) bool {
-			return f.Name == FeatureStreams || f.Name == FeatureSecurity || f.Name == FeatureQueue
+			return f.Name == FeatureStreams
 		})
 		return w.do(req).(*kmsg.BrokerRegistrationResponse).ErrorCode
 	}
 	if code := register(); code != kerr.UnsupportedVersion.Code {
 		t.Errorf("with streams.version=%d: code %d", w.image.Feature(FeatureStreams), code)
 	}
-	w.apply([]Record{FeatureSet{Name: FeatureStreams}, FeatureSet{Name: FeatureSecurity}, FeatureSet{Name: FeatureQueue}})
+	w.apply([]Record{FeatureSet{Name: FeatureStreams}})
 	if code := register(); code != 0 {
 		t.Errorf("without later features: code %d", code)
 	}
@@ -105,7 +106,7 @@ func TestBootstrapOnce(t *testing.T) {
 
 func TestNotServed(t *testing.T) {
 	w := newWorld(t, 1)
-	if _, err := w.decider.Decide(w.image, kmsg.NewPtrMetadataRequest()); err == nil {
+	if _, err := w.decider.Decide(w.image, acl.Anonymous, kmsg.NewPtrMetadataRequest()); err == nil {
 		t.Error("Metadata was decided")
 	}
 	if Served(int16(kmsg.Metadata)) || !Served(int16(kmsg.CreateTopics)) {

@@ -127,7 +127,7 @@ func newTeams(t *testing.T) *world {
 	w := newWorld(t, 1)
 	w.config.Authorize, w.config.MaxReplicas = true, 136
 	w.decider.Bounds = bounds.New(bounds.Config{Percent: 1, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
-	records := []Record{FeatureSet{Name: FeatureSecurity, Level: OwnersLevel}}
+	var records []Record
 	for _, user := range []string{"a", "b"} {
 		for _, kind := range []kmsg.ACLResourceType{kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup} {
 			records = append(records, ACLsCreated{[]acl.Binding{{
@@ -186,14 +186,14 @@ func TestOneUserLeavesRoomInTheMetadata(t *testing.T) {
 func TestOneUserLeavesRoomForTokens(t *testing.T) {
 	w := newTeams(t)
 	create := func(user string) int16 {
-		d, err := w.decider.DecideFor(w.image, kmsg.NewPtrCreateDelegationTokenRequest(), acl.User(user), nil)
+		d, err := w.decider.Decide(w.image, acl.User(user), kmsg.NewPtrCreateDelegationTokenRequest())
 		if err != nil {
 			t.Fatal(err)
 		}
 		w.apply(d.Records)
 		return d.Response.(*kmsg.CreateDelegationTokenResponse).ErrorCode
 	}
-	for range MaxTokens / 100 {
+	for range bounds.MaxUserTokens / 100 {
 		if code := create("a"); code != 0 {
 			t.Fatalf("code %d after %d tokens", code, len(w.image.Tokens))
 		}

@@ -9,11 +9,6 @@ type QuotaBucket struct {
 	User, ClientID string
 }
 
-// QuotaShare is the old name of QuotaBucket.
-//
-// Deprecated: use QuotaBucket.
-type QuotaShare = QuotaBucket
-
 // ClientQuota returns the quota that applies to a client. key names the quota, such as
 // QuotaProduceRate. ok is false if the client has none. Of all matching entities with this quota,
 // the most specific one counts, in Kafka's order (KIP-55): users before client ids, names before

@@ -32,12 +32,6 @@ type ConfigDef struct {
 	// null as this config's value. Default is the default of Unset, converted to the unit of this
 	// config.
 	Unset string
-	// Feature is the feature that all brokers must support before this config can be set, because a
-	// broker without the feature would ignore the config. Configs of the first release have no
-	// Feature.
-	Feature string
-	// Level is the level of Feature; 0 means 1.
-	Level int16
 	// Prefix makes this a family: all names that begin with it are configs with this definition.
 	// They are shown only if they are set. Name stands for all of them in the documentation.
 	Prefix string

@@ -11,10 +11,6 @@ import (
 )
 
 const (
-	// MaxACLs bounds the ACLs of a cluster.
-	//
-	// Deprecated: the broker does not read it. Its refusal of a further ACL names the limit.
-	MaxACLs = bounds.MaxACLs
 	// maxACLsPerRequest is the number of ACLs that one request may create or delete, as in Kafka.
 	maxACLsPerRequest = 10_000
 	// maxPrincipalBytes bounds names of users, principals and hosts. The subject of a certificate
@@ -23,7 +19,7 @@ const (
 )
 
 // createACLs answers CreateAcls. Each ACL succeeds or fails by itself. One that exists succeeds.
-func (d *Decider) createACLs(img *Image, req *kmsg.CreateACLsRequest, old *OldBroker) Decision {
+func (d *Decider) createACLs(img *Image, req *kmsg.CreateACLsRequest) Decision {
 	resp := req.ResponseKind().(*kmsg.CreateACLsResponse)
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
 	var created []acl.Binding
@@ -35,8 +31,6 @@ func (d *Decider) createACLs(img *Image, req *kmsg.CreateACLsRequest, old *OldBr
 		case len(req.Creations) > maxACLsPerRequest:
 			f = failf(kerr.PolicyViolation, "Unable to perform excessively large batch operation.")
 		case img.ACLs.Has(b) || seen[b]:
-		case old != nil:
-			f = old.failure()
 		default:
 			if f = d.budget.takeUndivided(bounds.ACLs, aclCount(b)); f == nil {
 				created, seen[b] = append(created, b), true

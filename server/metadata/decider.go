@@ -84,30 +84,18 @@ func secret(n int) []byte {
 type Decision struct {
 	Records  []Record
 	Response kmsg.Response
-	// Raises are the features that the request raises. Before the records may be replicated, all
-	// brokers must be known to support them: an older one could not read the records of a feature.
-	Raises []FeatureSet
 }
 
 // ErrNotServed is the error for requests that the controller does not serve.
 var ErrNotServed = errors.New("not a controller request")
 
-// Decide answers req from img for a client that did not authenticate. All brokers must run this
-// release. The error is ErrNotServed, or it wraps the *kerr.Error that answers the whole request.
-func (d *Decider) Decide(img *Image, req kmsg.Request) (Decision, error) {
-	return d.DecideFor(img, req, acl.Anonymous, nil)
-}
-
-// DecideFor is Decide for a principal. old is a broker that does not support a feature; nil if none
-// is known.
-func (d *Decider) DecideFor(img *Image, req kmsg.Request, by acl.Principal, old *OldBroker) (Decision, error) {
+// Decide answers a principal's request from img. The error is ErrNotServed, or it wraps the *kerr.Error
+// that answers the whole request.
+func (d *Decider) Decide(img *Image, by acl.Principal, req kmsg.Request) (Decision, error) {
 	d.budget = d.newBudget(img)
 	defer d.budget.release()
-	decision, err := d.answer(img, req, by, old)
+	decision, err := d.answer(img, req, by)
 	if err != nil {
-		return Decision{}, err
-	}
-	if err := decision.raise(img, old); err != nil {
 		return Decision{}, err
 	}
 	most := maxRemovalBytes
@@ -121,7 +109,7 @@ func (d *Decider) DecideFor(img *Image, req kmsg.Request, by acl.Principal, old 
 	return decision, nil
 }
 
-func (d *Decider) answer(img *Image, req kmsg.Request, by acl.Principal, old *OldBroker) (Decision, error) {
+func (d *Decider) answer(img *Image, req kmsg.Request, by acl.Principal) (Decision, error) {
 	switch req := req.(type) {
 	case *kmsg.CreateTopicsRequest:
 		return d.createTopics(img, req), nil
@@ -133,17 +121,17 @@ func (d *Decider) answer(img *Image, req kmsg.Request, by acl.Principal, old *Ol
 		return d.alterConfigs(img, req), nil
 	case *kmsg.IncrementalAlterConfigsRequest:
 		if protocol.HasTag(&req.UnknownTags, tagged.Routing) {
-			return d.alterRouting(img, req, old)
+			return d.alterRouting(img, req)
 		}
 		return d.incrementalAlterConfigs(img, req), nil
 	case *kmsg.AlterClientQuotasRequest:
 		return d.alterClientQuotas(img, req), nil
 	case *kmsg.UpdateFeaturesRequest:
-		return d.updateFeatures(img, req, old), nil
+		return d.updateFeatures(img, req), nil
 	case *kmsg.AllocateProducerIDsRequest:
 		return d.allocateProducerIDs(img, req), nil
 	case *kmsg.BrokerRegistrationRequest:
-		return d.registerBroker(img, req, old), nil
+		return d.registerBroker(img, req), nil
 	case *kmsg.UnregisterBrokerRequest:
 		return d.unregisterBroker(img, req), nil
 	case *kmsg.AlterPartitionAssignmentsRequest:
@@ -151,13 +139,13 @@ func (d *Decider) answer(img *Image, req kmsg.Request, by acl.Principal, old *Ol
 	case *kmsg.AlterPartitionRequest:
 		return d.alterPartition(img, req), nil
 	case *kmsg.CreateACLsRequest:
-		return d.createACLs(img, req, old), nil
+		return d.createACLs(img, req), nil
 	case *kmsg.DeleteACLsRequest:
 		return deleteACLs(img, req), nil
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
-		return d.alterSCRAM(img, req, old), nil
+		return d.alterSCRAM(img, req), nil
 	case *kmsg.CreateDelegationTokenRequest:
-		return d.createToken(img, req, by, old), nil
+		return d.createToken(img, req, by), nil
 	case *kmsg.RenewDelegationTokenRequest:
 		return d.renewToken(img, req, by), nil
 	case *kmsg.ExpireDelegationTokenRequest:

@@ -42,9 +42,7 @@ func (d *Decider) deleteTopics(img *Image, req *kmsg.DeleteTopicsRequest) Decisi
 			r.Topic, r.TopicID = &name, id
 			records = append(records, img.topicDeletion(img.Topics[id])...)
 			deleted = append(deleted, name)
-			if img.Feature(FeatureQueue) >= queueing.MarksLevel { // an older broker has not checked the rights
-				groups.add(name, queueing.ParseDeletedGroups(protocol.BytesTag(&wanted[i].UnknownTags, tagged.Groups)))
-			}
+			groups.add(name, queueing.ParseDeletedGroups(protocol.BytesTag(&wanted[i].UnknownTags, tagged.Groups)))
 		}
 		resp.Topics = append(resp.Topics, r)
 	}

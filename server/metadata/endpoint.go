@@ -48,15 +48,13 @@ func (img *Image) ForListener(name string) *Image {
 	for _, b := range img.Brokers {
 		several = several || len(b.Endpoints) > 0
 	}
-	// A broker that names no endpoints has just the listener that all brokers have by default. Below
-	// security.version 1, nobody names any.
-	if name == "" || !several && (name == ClientListener || img.Feature(FeatureSecurity) < 1) {
+	if name == "" || !several {
 		return img
 	}
 	seen := *img
 	seen.Brokers = make(map[raft.NodeID]Broker, len(img.Brokers))
 	for id, b := range img.Brokers {
-		if len(b.Endpoints) == 0 && name == ClientListener {
+		if len(b.Endpoints) == 0 && name == ClientListener { // it has just the default listener
 			seen.Brokers[id] = b
 		}
 		for _, e := range b.Endpoints {

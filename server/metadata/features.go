@@ -2,15 +2,15 @@ package metadata
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"balsa/protocol/rules/queueing"
-	"balsa/protocol/rules/registering"
 	"balsa/raft"
 )
+
+// This file alone decides what a feature level means. A release has one optional level, ReleaseLevel. The
+// next release makes it a part of the floor: the levels that all code assumes.
 
 // The features that a cluster can switch on and off (KIP-584), under Kafka's names.
 const (
@@ -24,40 +24,27 @@ const (
 	FeatureShare = "share.version"
 	// FeatureStreams is streams.version. Level 1 enables streams groups (KIP-1071).
 	FeatureStreams = "streams.version"
-	// FeatureSecurity is security.version, which only balsa has. Level 1 allows ACLs, SCRAM
-	// credentials, delegation tokens and several listeners in the metadata. A request that needs it
-	// raises it, if all brokers support it. For level 2 see OwnersLevel.
-	FeatureSecurity = "security.version"
-	// FeatureQueue is queue.version, which only balsa has. It allows the configs that name it as
-	// their ConfigDef.Feature: level 1 those of topics, and level 2 the filters of share groups. A
-	// request that sets one raises it, if all brokers support it. At level 2 they can also read
-	// share.Run.FirstSecond. For later levels see JobsLevel, PauseLevel, RoutingLevel,
-	// queueing.MarksLevel and queueing.SourcesLevel.
-	FeatureQueue = "queue.version"
 	// FeatureArchive is archive.version, which only balsa has. Level 1 means that the cluster has
 	// an archive, so partitions may have a list of archived segments. A broker with the setting
-	// archive raises it, if all brokers support it.
+	// archive raises it.
 	FeatureArchive = "archive.version"
 	// FeatureMetadata is metadata.version. It has no effect here, but Kafka's tools and clients
 	// expect one.
 	FeatureMetadata = "metadata.version"
 )
 
-// JobsLevel is the level of queue.version at which all brokers know fair queues, per-key limits,
-// priorities, schedules and delays of more than 12 hours. Below it, a Kafka producer's delay ends
-// after 12 hours, and other senders refuse a longer one.
-const JobsLevel = 3
+const (
+	// FeatureRelease is balsa.version. Each release that stores or sends something new adds one level,
+	// which the controller sets when all nodes run that release.
+	FeatureRelease = "balsa.version"
+	// ReleaseLevel is the level of this release. At it the metadata has the cluster settings, and knows
+	// which topics follow the default replication factor.
+	ReleaseLevel = 7
+)
 
-// PauseLevel is the level of queue.version at which all brokers know paused groups, the later
-// fields of schedules, and queues whose acknowledged messages are freed in the middle of the log.
-const PauseLevel = 4
-
-// RoutingLevel is the level of queue.version at which all brokers know exchanges and bindings, the
-// time to live of single messages, limits of length and numeric priorities.
-const RoutingLevel = 5
-
-// policyLevel is the level of queue.version at which all brokers know routing.Policy.
-const policyLevel = 6
+// floor has balsa's own features that every cluster must have. Only nodes and commands of the last release
+// read their levels.
+var floor = []FeatureSet{{"mirror.version", 1}, {"queue.version", 7}, {"registry.version", 1}, {"security.version", 2}}
 
 // Feature is a feature with the levels that this release supports. New clusters begin with the
 // Default level.
@@ -69,31 +56,20 @@ type Feature struct {
 // SupportedFeatures returns the features of this release, ordered by name. The levels of
 // metadata.version are those of Kafka 4.3.
 func SupportedFeatures() []Feature {
-	return []Feature{
+	all := []Feature{
 		{FeatureArchive, 0, 1, 0},
 		{FeatureRelease, 0, ReleaseLevel, ReleaseLevel},
 		{FeatureGroup, 0, 1, 1},
 		{FeatureMetadata, 7, 30, 30},
-		{featureMirror, 0, 1, 1},
-		{FeatureQueue, 0, queueing.SourcesLevel, queueing.SourcesLevel},
-		{registering.Feature, 0, 1, 1},
-		{FeatureSecurity, 0, OwnersLevel, OwnersLevel},
 		{FeatureShare, 0, 1, 1},
 		{FeatureStreams, 0, 1, 1},
 		{FeatureTransaction, 0, 2, 2},
 	}
-}
-
-// FirstReleaseFeatures returns the features of release 0.1.
-//
-// Deprecated: each broker names its features.
-func FirstReleaseFeatures() []Feature {
-	return []Feature{
-		{FeatureGroup, 0, 1, 1},
-		{FeatureMetadata, 7, 30, 30},
-		{FeatureShare, 0, 1, 1},
-		{FeatureTransaction, 0, 2, 2},
+	for _, f := range floor { // a node must be able to register before it raises them
+		all = append(all, Feature{f.Name, 0, f.Level, f.Level})
 	}
+	slices.SortFunc(all, func(a, b Feature) int { return strings.Compare(a.Name, b.Name) })
+	return all
 }
 
 // Unsupported returns the reason, in Kafka's words, why a broker with the given features does not
@@ -109,85 +85,8 @@ func Unsupported(features []Feature, name string, level int16) string {
 	return ""
 }
 
-// OldBroker is a broker that does not support a feature.
-type OldBroker struct {
-	ID      raft.NodeID
-	Feature string
-	Reason  string // in the words of Unsupported
-}
-
-// failure returns the answer to a request that needs the feature.
-func (o *OldBroker) failure() *failure {
-	return failf(kerr.UnsupportedVersion, "This needs the feature %s on all brokers. Broker %d %s", o.Feature, o.ID, o.Reason)
-}
-
-// securityLevel returns the level of security.version that brokers need to read the records.
-func securityLevel(records []Record) int16 {
-	if slices.ContainsFunc(records, func(r Record) bool { return r.kind() >= kindACLsCreated || versionOf(r) >= endpointsVersion }) {
-		return 1
-	}
-	return 0
-}
-
-// queueLevel returns the level of queue.version that brokers need for the records.
-func queueLevel(records []Record) (level int16) {
-	need := func(table *configTable, name string) {
-		if d := table.find(name); d != nil && d.Feature == FeatureQueue {
-			level = max(level, d.Level, 1)
-		}
-	}
-	for _, r := range records {
-		switch r := r.(type) {
-		case routingChanged:
-			if level = max(level, RoutingLevel); r.change.HasPolicies() {
-				level = max(level, policyLevel)
-			}
-			if r.change.HasSources() {
-				level = max(level, queueing.SourcesLevel)
-			}
-		case TopicCreated:
-			for name := range r.Topic.Configs {
-				need(topicConfigs, name)
-			}
-		case ConfigChanged:
-			switch {
-			case r.Value == nil:
-			case r.Scope == ScopeTopic:
-				need(topicConfigs, r.Key)
-			case r.Scope == ScopeGroup:
-				need(groupConfigs, r.Key)
-				level = max(level, scheduleLevel(r.Key, *r.Value))
-			}
-		}
-	}
-	return level
-}
-
-// raise adds the features that the records of a decision need to the cluster's. old is a broker
-// that does not support one of them, or nil.
-func (d *Decision) raise(img *Image, old *OldBroker) error {
-	for _, f := range []struct {
-		name   string
-		needed func([]Record) int16
-	}{{FeatureSecurity, securityLevel}, {FeatureQueue, queueLevel}, {featureMirror, mirrorLevel}} {
-		level := f.needed(d.Records)
-		if img.Feature(f.name) >= level {
-			continue
-		}
-		if old != nil && old.Feature == f.name {
-			return old.failure()
-		}
-		raise := FeatureSet{Name: f.name, Level: level}
-		d.Records = slices.Insert(d.Records, 0, Record(raise))
-		d.Raises = append(d.Raises, raise)
-	}
-	return nil
-}
-
-// unrecordedFeature returns the level of a feature that is not in the cluster's metadata. An early
-// release recorded no features. Its clusters have the levels that were in effect then, so these
-// numbers must never change. Later features are off until somebody switches them on, because older
-// brokers do not know them.
+// unrecordedFeature returns the level of a feature that the metadata does not name. Stored metadata may
+// name none, so these numbers must never change.
 func unrecordedFeature(name string) int16 {
 	switch name {
 	case FeatureGroup:
@@ -208,10 +107,8 @@ func (img *Image) Feature(name string) int16 {
 	return unrecordedFeature(name)
 }
 
-// ChecksDeliveries reports whether all brokers check tagged.Delivery.
-//
-// Deprecated: they do at every level.
-func (img *Image) ChecksDeliveries() bool { return img.Feature(FeatureQueue) >= 2 }
+// Remembers reports whether the cluster has ReleaseLevel, and so stores the cluster settings.
+func (img *Image) Remembers() bool { return img.Feature(FeatureRelease) >= ReleaseLevel }
 
 // bootstrapFeatures returns the records with the features of a new cluster.
 func bootstrapFeatures(holdUpgrade bool) []Record {
@@ -224,109 +121,55 @@ func bootstrapFeatures(holdUpgrade bool) []Record {
 	return records
 }
 
-// The upgrade types of UpdateFeatures (KIP-778).
-const (
-	upgradeFeature    = 1
-	downgradeSafely   = 2 // only if it loses no metadata
-	downgradeUnsafely = 3
-)
-
-// updateFeatures answers UpdateFeatures. It applies all updates or none.
-func (d *Decider) updateFeatures(img *Image, req *kmsg.UpdateFeaturesRequest, old *OldBroker) Decision {
-	resp := req.ResponseKind().(*kmsg.UpdateFeaturesResponse)
-	var records []Record
-	var raises []FeatureSet
-	for _, u := range requestedFeatures(req) {
-		f := d.checkFeature(img, u)
-		if f == nil && u.MaxVersionLevel > img.Feature(u.Feature) {
-			raises = append(raises, FeatureSet{Name: u.Feature, Level: u.MaxVersionLevel})
-			if old != nil && old.Feature == u.Feature {
-				f = failf(kerr.InvalidUpdateVersion, "Invalid update version %d for feature %s. Broker %d %s", u.MaxVersionLevel, u.Feature, old.ID, old.Reason)
-			}
+// MissingFloor returns the levels that every supported release has, and that the cluster lacks.
+func (img *Image) MissingFloor() (missing []FeatureSet) {
+	for _, f := range floor {
+		if img.Feature(f.Name) < f.Level {
+			missing = append(missing, f)
 		}
-		if f != nil {
-			resp.ErrorCode = f.kerr.Code
-			resp.ErrorMessage = kmsg.StringPtr("The update failed for all features since the following feature had an error: " + f.message)
-			resp.Results = nil
-			return Decision{Response: resp}
-		}
-		if img.Feature(u.Feature) != u.MaxVersionLevel {
-			records = append(records, FeatureSet{Name: u.Feature, Level: u.MaxVersionLevel})
-		}
-		r := kmsg.NewUpdateFeaturesResponseResult()
-		r.Feature, r.ErrorMessage = u.Feature, kmsg.StringPtr("NONE") // as in Kafka
-		resp.Results = append(resp.Results, r)
 	}
-	if req.ValidateOnly {
-		records = nil
+	for _, name := range []string{FeatureShare, FeatureStreams} { // as in Kafka, an operator may turn these off
+		if _, chosen := img.Features[name]; !chosen {
+			missing = append(missing, FeatureSet{name, 1})
+		}
 	}
-	return Decision{Records: records, Response: resp, Raises: raises}
+	return missing
 }
 
-// requestedFeatures returns the updates of a request, with the upgrade type that version 0
-// expresses in another way. As in Kafka, the last update of a feature counts.
-func requestedFeatures(req *kmsg.UpdateFeaturesRequest) []kmsg.UpdateFeaturesRequestFeatureUpdate {
-	updates := make([]kmsg.UpdateFeaturesRequestFeatureUpdate, 0, len(req.FeatureUpdates))
-	at := make(map[string]int, len(req.FeatureUpdates))
-	for _, u := range req.FeatureUpdates {
-		if req.Version == 0 {
-			u.UpgradeType = upgradeFeature
-			if u.AllowDowngrade {
-				u.UpgradeType = downgradeSafely
-			}
-		}
-		if i, twice := at[u.Feature]; twice {
-			updates[i] = u
-			continue
-		}
-		at[u.Feature] = len(updates)
-		updates = append(updates, u)
-	}
-	return updates
+// Process is what a running node of this release tells the controller about itself.
+type Process struct {
+	Incarnation  [16]byte
+	HoldsUpgrade bool
+	Declared     Settings
 }
 
-// checkFeature returns an error, in Kafka's words, if the level of a feature cannot be changed as
-// requested.
-func (d *Decider) checkFeature(img *Image, u kmsg.UpdateFeaturesRequestFeatureUpdate) *failure {
-	refuse := func(format string, args ...any) *failure {
-		return failf(kerr.InvalidUpdateVersion, "Invalid update version %d for feature %s. "+format,
-			append([]any{u.MaxVersionLevel, u.Feature}, args...)...)
-	}
-	if u.UpgradeType < upgradeFeature || u.UpgradeType > downgradeUnsafely {
-		return refuse("The controller does not support the given upgrade type.")
-	}
-	if u.MaxVersionLevel < 0 {
-		return refuse("A feature version cannot be less than 0.")
-	}
-	if reason := Unsupported(SupportedFeatures(), u.Feature, u.MaxVersionLevel); reason != "" {
-		return refuse("Local controller %d %s", d.Config.NodeID, reason)
-	}
-	current := img.Feature(u.Feature)
-	if u.Feature == FeatureRelease && u.MaxVersionLevel != current {
-		return refuse("It rises by itself once all nodes run this release without the setting hold-upgrade.")
-	}
-	if u.MaxVersionLevel >= current {
+// Upgrade returns the records that raise the cluster to ReleaseLevel. There are none unless the current
+// process of every node is among processes, and none of them holds the upgrade back.
+func (d *Decider) Upgrade(img *Image, processes map[raft.NodeID]Process) []Record {
+	if img.Remembers() {
 		return nil
 	}
-	switch {
-	case u.Feature == FeatureSecurity:
-		return refuse("The cluster's metadata may have ACLs or credentials, which brokers without this feature cannot read.")
-	case u.Feature == FeatureArchive:
-		return refuse("The cluster's partitions may have archived segments, which brokers without this feature cannot find.")
-	case u.Feature == featureMirror:
-		return refuse("The cluster's topics may be mirrors, whose logs brokers without this feature cannot read.")
-	case u.Feature == registering.Feature:
-		return refuse("The cluster may have schemas, whose topic brokers without this feature do not protect.")
-	case u.Feature == FeatureQueue:
-		return refuse("The cluster's queues may have configs that brokers without this feature do not follow.")
-	case u.UpgradeType == upgradeFeature:
-		return refuse("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
-	case u.Feature == FeatureMetadata && u.UpgradeType == downgradeSafely:
-		return failf(kerr.InvalidUpdateVersion, "Unsupported metadata.version downgrade from %d to %d. "+
-			"Refusing to perform the requested downgrade because it might delete metadata information.", current, u.MaxVersionLevel)
-	case u.Feature == FeatureMetadata:
-		return failf(kerr.InvalidUpdateVersion, "Unsupported metadata.version downgrade from %d to %d. "+
-			"Unsafe metadata downgrade is not supported in this version.", current, u.MaxVersionLevel)
+	declared := map[raft.NodeID]Settings{}
+	for _, id := range d.knownBrokers(img) {
+		p, answered := processes[id]
+		b, registered := img.Brokers[id]
+		if !answered || !registered || p.Incarnation != b.Incarnation || p.HoldsUpgrade {
+			return nil
+		}
+		declared[id] = p.Declared
 	}
-	return nil
+	records := append([]Record{FeatureSet{FeatureRelease, ReleaseLevel}}, d.declare(img, declared)...)
+	// Nobody knows whether the creators of these topics chose the number. More replicas lose nothing.
+	var following []TopicID
+	factor := d.defaultReplication(img)
+	for _, id := range slices.SortedFunc(maps.Keys(img.Topics), TopicID.Compare) {
+		t := img.Topics[id]
+		if len(t.Partitions[0].Target()) == factor && !t.Protected() && !img.Routing.Queue(t.Name).IsExclusive() {
+			following = append(following, id)
+		}
+	}
+	if len(following) > 0 {
+		records = append(records, defaultReplicasSet{following, true})
+	}
+	return records
 }

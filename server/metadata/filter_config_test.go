@@ -41,15 +41,3 @@ func TestFilterConfigs(t *testing.T) {
 		t.Errorf("the filter is still %s", got)
 	}
 }
-
-// Brokers with level 1 of queue.version would deliver everything.
-func TestFilterRaisesItsFeature(t *testing.T) {
-	w := newWorld(t, 1)
-	for level := range int16(2) {
-		w.apply([]Record{FeatureSet{Name: FeatureQueue, Level: level}})
-		d, err := w.decider.Decide(w.image, incremental(onGroup, "billing", "share.filter.orders={}"))
-		if err != nil || len(d.Raises) != 1 || d.Raises[0] != (FeatureSet{Name: FeatureQueue, Level: 2}) {
-			t.Errorf("level %d: raises %v, %v", level, d.Raises, err)
-		}
-	}
-}

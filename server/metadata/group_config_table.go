@@ -45,12 +45,12 @@ var groupConfigs = newConfigTable([]ConfigDef{
 		Doc: "Maximum deliveries of a record; above 32767: no limit.",
 	},
 	{
-		Name: keylimit.ConfigFair, Type: typeBool, Default: "false", Hidden: true, Feature: FeatureQueue, Level: JobsLevel,
+		Name: keylimit.ConfigFair, Type: typeBool, Default: "false", Hidden: true,
 		Doc: "Whether the keys of waiting records are served round-robin, " +
 			"so that a key with many records does not hold up the others.",
 	},
 	{
-		Name: "share.filter.TOPIC", Prefix: ShareFilterPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: 2, check: filterPolicy,
+		Name: "share.filter.TOPIC", Prefix: ShareFilterPrefix, Type: typeString, Default: "{}", check: filterPolicy,
 		bound: bounds.Filters,
 		Doc:   "Which records of this topic a share group gets: a filter policy as that of Amazon SNS, with the names of headers, and $key for the record's key.",
 	},
@@ -63,21 +63,21 @@ var groupConfigs = newConfigTable([]ConfigDef{
 		Doc: "With read_committed, records of open and aborted transactions are withheld.",
 	},
 	{
-		Name: keylimit.ConfigInFlight, Type: typeString, Default: keylimit.None, Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight,
+		Name: keylimit.ConfigInFlight, Type: typeString, Default: keylimit.None, Hidden: true, check: keyInFlight,
 		Doc: "How many records with the same key can be in flight, or none for no limit. The records of a partition that have no key count as one key.",
 	},
 	{
 		Name: keylimit.ConfigInFlight + keylimit.For + "KEY", Prefix: keylimit.ConfigInFlight + keylimit.For, Type: typeString, Default: keylimit.None,
-		Feature: FeatureQueue, Level: JobsLevel, check: keyInFlight, bound: bounds.Overrides,
+		check: keyInFlight, bound: bounds.Overrides,
 		Doc: "Takes the place of share.key.max.in.flight for this key. With 0 its records wait.",
 	},
 	{
-		Name: keylimit.ConfigRate, Type: typeString, Default: keylimit.None, Hidden: true, Feature: FeatureQueue, Level: JobsLevel, check: keyRate,
+		Name: keylimit.ConfigRate, Type: typeString, Default: keylimit.None, Hidden: true, check: keyRate,
 		Doc: "How many records with the same key are delivered in any period of a length, such as 100/1m, or none for no limit. Repeated deliveries count, too.",
 	},
 	{
 		Name: keylimit.ConfigRate + keylimit.For + "KEY", Prefix: keylimit.ConfigRate + keylimit.For, Type: typeString, Default: keylimit.None,
-		Feature: FeatureQueue, Level: JobsLevel, check: keyRate, bound: bounds.Overrides,
+		check: keyRate, bound: bounds.Overrides,
 		Doc: "Takes the place of share.key.rate for this key.",
 	},
 	{
@@ -90,13 +90,12 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		Name: keylimit.ConfigPaused, Type: typeBool, Default: "false", Hidden: true,
-		Feature: FeatureQueue, Level: PauseLevel,
 		Doc: "Whether a share group gets no records. AlterConfigs keeps a pause that it does not name.",
 	},
 	{
 		Name: keylimit.PausedPrefix + "TOPIC", Prefix: keylimit.PausedPrefix, Type: typeBool, Default: "false",
-		Feature: FeatureQueue, Level: PauseLevel, bound: bounds.GroupConfigs,
-		Doc: "Whether a share group gets no records of this topic.",
+		bound: bounds.GroupConfigs,
+		Doc:   "Whether a share group gets no records of this topic.",
 	},
 	{
 		Name: "share.record.lock.duration.ms", Type: typeInt, Default: "30000", Broker: "group.share.record.lock.duration.ms", check: between(1000, 12*3600*1000),
@@ -108,7 +107,7 @@ var groupConfigs = newConfigTable([]ConfigDef{
 	},
 	{
 		// Decider.stampSchedules checks the value.
-		Name: schedule.ConfigPrefix + "NAME", Prefix: schedule.ConfigPrefix, Type: typeString, Default: "{}", Feature: FeatureQueue, Level: JobsLevel,
+		Name: schedule.ConfigPrefix + "NAME", Prefix: schedule.ConfigPrefix, Type: typeString, Default: "{}",
 		bound: bounds.Schedules,
 		Doc:   "A schedule that sends a message to the queue with the group's name: a JSON object with cron and value, and optionally timezone, key, headers, skip_overlap and paused.",
 	},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/raft"
 	"balsa/server/config"
 )
@@ -54,7 +55,7 @@ func (w *world) register(id raft.NodeID, rack string) {
 func (w *world) do(req kmsg.Request) kmsg.Response {
 	w.t.Helper()
 	before := w.image.Snapshot()
-	d, err := w.decider.Decide(w.image, req)
+	d, err := w.decider.Decide(w.image, acl.Anonymous, req)
 	if err != nil {
 		w.t.Fatalf("decide %T: %v", req, err)
 	}

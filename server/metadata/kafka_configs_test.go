@@ -7,9 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"balsa/protocol/acl"
 	"balsa/protocol/kafkaerr"
-	"balsa/protocol/rules/queueing"
 )
 
 // The topic configs of Kafka 3.0 to 4.4, from its classes TopicConfig and LogConfig. Each has a
@@ -53,24 +51,6 @@ func TestTopicConfigsOfKafka(t *testing.T) {
 	r := w.tryCreate(topicRequest("t", 1, 1, "redpanda.remote.read", "true"))
 	if r.ErrorCode != kerr.InvalidConfig.Code {
 		t.Errorf("a config of another vendor: code %d", r.ErrorCode)
-	}
-}
-
-// Release 0.5 supports queueing.MarksLevel, and refuses to change a topic with a config that it does not know.
-func TestRareKafkaConfigsWaitForAllBrokers(t *testing.T) {
-	w := newWorld(t, 1)
-	w.create("t", 1, 1)
-	w.apply([]Record{FeatureSet{Name: FeatureQueue, Level: queueing.MarksLevel}})
-	old := &OldBroker{ID: 3, Feature: FeatureQueue, Reason: "only supports versions 0-6"}
-	for _, d := range rareKafkaConfigs() {
-		req := incremental(onTopic, "t", d.Name+"="+d.Default)
-		if _, err := w.decider.DecideFor(w.image, req, acl.Anonymous, old); err == nil {
-			t.Errorf("%s is stored beside an old broker", d.Name)
-		}
-	}
-	writeBack := alterAll(onTopic, "t", writable(w, onTopic, "t")...)
-	if d, err := w.decider.DecideFor(w.image, writeBack, acl.Anonymous, old); err != nil || len(d.Raises) > 0 {
-		t.Errorf("a write-back raises %v: %v", d.Raises, err)
 	}
 }
 

@@ -9,16 +9,12 @@ import (
 	"balsa/protocol/rules/mirroring"
 )
 
-// featureMirror is mirror.version, which only balsa has. At level 1 topics may be mirrors. The request
-// that creates the first one raises it, if all brokers support it.
-const featureMirror = "mirror.version"
-
 // mirrorConfigs returns the topic configs of mirrors.
 func mirrorConfigs() []ConfigDef {
 	const access = "; it needs the right Alter on the cluster, and is never shown."
 	return []ConfigDef{
 		{
-			Name: mirroring.ConfigSource, Type: typeString, Hidden: true, Feature: featureMirror,
+			Name: mirroring.ConfigSource, Type: typeString, Hidden: true,
 			Doc: "Makes a new topic a mirror, and names its source. Set by `balsa mirror run`" + access,
 			check: func(value string) error {
 				_, err := mirroring.ParseSource(value)
@@ -26,7 +22,7 @@ func mirrorConfigs() []ConfigDef {
 			},
 		},
 		{
-			Name: mirroring.ConfigPromoted, Type: typeLong, Hidden: true, Feature: featureMirror, check: atLeast(1),
+			Name: mirroring.ConfigPromoted, Type: typeLong, Hidden: true, check: atLeast(1),
 			Doc: "When a mirror became an ordinary topic, in ms since 1970. Set by `balsa mirror promote`" + access,
 		},
 	}
@@ -34,16 +30,6 @@ func mirrorConfigs() []ConfigDef {
 
 // neverShown says whether clients must not see a topic config, because tools copy the configs that they see.
 func neverShown(name string) bool { return name == ConfigRestore || mirroring.IsConfig(name) }
-
-// mirrorLevel returns the level of mirror.version that brokers need for the records.
-func mirrorLevel(records []Record) int16 {
-	for _, r := range records {
-		if created, ok := r.(TopicCreated); ok && created.Topic.Configs[mirroring.ConfigSource] != "" {
-			return 1
-		}
-	}
-	return 0
-}
 
 // checkMirror checks and completes the configs that a topic is to get. old is nil for a new topic.
 // Clients do not see the configs of a mirror, so a request that replaces all configs keeps them.

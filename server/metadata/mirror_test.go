@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/protocol/acl"
 	"balsa/protocol/rules/mirroring"
 )
 
@@ -67,25 +66,5 @@ func TestDefaultPolicyMakesNoMirrorAQueue(t *testing.T) {
 	}
 	if got := w.tryCreate(topicRequest("n", 1, 1, mirroring.ConfigSource, someSource)); got.ErrorCode == 0 {
 		t.Error("a mirror is created as a queue")
-	}
-}
-
-func TestFirstMirrorRaisesItsFeature(t *testing.T) {
-	w := newWorld(t, 1)
-	w.apply([]Record{FeatureSet{Name: featureMirror}})
-	req := &kmsg.CreateTopicsRequest{
-		Topics: []kmsg.CreateTopicsRequestTopic{topicRequest("m", 1, 1, mirroring.ConfigSource, someSource)},
-	}
-	old := &OldBroker{ID: 3, Feature: featureMirror, Reason: "does not support this feature."}
-	_, err := w.decider.DecideFor(w.image, req, acl.Anonymous, old)
-	if err == nil || !strings.Contains(err.Error(), "mirror.version on all brokers. Broker 3") {
-		t.Errorf("beside an old broker: %v", err)
-	}
-	if w.do(req); w.image.Feature(featureMirror) != 1 {
-		t.Error("the feature is off")
-	}
-	lower := kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: featureMirror, UpgradeType: downgradeUnsafely}
-	if w.decider.checkFeature(w.image, lower) == nil {
-		t.Error("the feature can be lowered")
 	}
 }

@@ -36,11 +36,6 @@ type Partition struct {
 // Reassigning reports whether a reassignment is in progress.
 func (p Partition) Reassigning() bool { return len(p.Adding) > 0 || len(p.Removing) > 0 }
 
-// Settled is the opposite of Reassigning.
-//
-// Deprecated: use Reassigning.
-func (p Partition) Settled() bool { return !p.Reassigning() }
-
 // Target returns the replicas after the current reassignment, or the current ones if there is none.
 // The caller must not change them.
 func (p Partition) Target() []raft.NodeID { return without(p.Replicas, p.Removing) }

@@ -1,27 +1,13 @@
 package metadata
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/rules/keylimit"
 )
-
-func TestPauseRaisesItsLevel(t *testing.T) {
-	w := newWorld(t, 1)
-	w.apply([]Record{FeatureSet{Name: FeatureQueue, Level: JobsLevel}})
-	for _, config := range []string{"share.paused=true", "share.paused.jobs=true"} {
-		d, err := w.decider.Decide(w.image, incremental(kmsg.ConfigResourceTypeGroupConfig, "g", config))
-		if err != nil || !slices.Equal(d.Raises, []FeatureSet{{Name: FeatureQueue, Level: PauseLevel}}) {
-			t.Errorf("%s raises %v, %v", config, d.Raises, err)
-		}
-	}
-	if r := w.alter(kmsg.ConfigResourceTypeGroupConfig, "g", "share.paused.no topic=true"); r.ErrorCode == 0 {
-		t.Error("a pause for an invalid name was stored")
-	}
-}
 
 func TestAlterConfigsEndsAPauseOnlyByName(t *testing.T) {
 	w := newWorld(t, 1)
@@ -35,7 +21,7 @@ func TestAlterConfigsEndsAPauseOnlyByName(t *testing.T) {
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g",
 			Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: c.name, Value: kmsg.StringPtr("false")}},
 		}}
-		d, err := w.decider.Decide(w.image, req)
+		d, err := w.decider.Decide(w.image, acl.Anonymous, req)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"balsa/protocol/acl"
 	"balsa/raft"
 )
 
@@ -232,7 +233,7 @@ func BenchmarkCreate10000Partitions(b *testing.B) {
 	w := newWorld(b, 9)
 	for b.Loop() {
 		req := creation7(topicRequest("t", 10_000, 3))
-		if _, err := w.decider.Decide(w.image, req); err != nil {
+		if _, err := w.decider.Decide(w.image, acl.Anonymous, req); err != nil {
 			b.Fatal(err)
 		}
 	}

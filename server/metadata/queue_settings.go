@@ -15,10 +15,6 @@ import (
 
 // This file keeps the configs of a declared queue equal to routing.Topology.ConfigValue.
 
-// storesAlterations says whether all brokers can read routing.Queue.Altered. An alteration never raises
-// the level: it must work during an upgrade, and must not rule out a downgrade.
-func (img *Image) storesAlterations() bool { return img.Feature(FeatureQueue) >= queueing.SourcesLevel }
-
 // resourceOf returns the topic or group that has the config of a queue's setting.
 func (img *Image) resourceOf(q *routing.Queue, s *queueing.Setting) resource {
 	t := img.TopicsByName[q.Name.Topic()]
@@ -49,8 +45,7 @@ func (img *Image) followPolicies(
 		if !stored && s.Form != queueing.TTL && before.IsAlteredIn(res.set, old, s) {
 			old, next = old.WithAlteration(s, s.ValueIn(res.set)), next.WithAlteration(s, s.ValueIn(res.set))
 		}
-		// Only a new result is written, because earlier releases have left configs that differ from it.
-		// They have stored no alterations.
+		// Only a new result is written, because stored configs may differ from it without an alteration.
 		value := after.ConfigValue(next, s)
 		importEnds := s.Form == queueing.TTL && old.HasImportedTTL(res.set) && !next.HasImportedTTL(res.set)
 		if value != before.ConfigValue(old, s) || importEnds || stored && value != s.ValueIn(res.set) {
@@ -60,8 +55,8 @@ func (img *Image) followPolicies(
 			records = append(records, res.changes(configs)...)
 		}
 	}
-	if change := (routing.Change{Entry: next}); img.storesAlterations() && change.HasSources() {
-		records = append(records, routingChanged{change})
+	if len(next.Altered) > 0 {
+		records = append(records, routingChanged{routing.Change{Entry: next}})
 	}
 	return records
 }
@@ -143,7 +138,7 @@ func (a *alterations) keep(q *routing.Queue) {
 func (a *alterations) records(img *Image) (records []Record) {
 	for _, name := range sortedKeys(a.queues) {
 		q := a.queues[name]
-		if img.storesAlterations() && !slices.Equal(q.Altered.Encode(), img.Routing.Queue(name).Altered.Encode()) {
+		if !slices.Equal(q.Altered.Encode(), img.Routing.Queue(name).Altered.Encode()) {
 			records = append(records, routingChanged{routing.Change{Entry: q}})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/amqp"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
@@ -26,18 +27,18 @@ type oneQueue struct {
 
 var queueName = routing.Name{VHost: "/", Name: "q"}
 
-func declare(t *testing.T, level int16, arguments amqp.Table) *oneQueue {
+func declare(t *testing.T, arguments amqp.Table) *oneQueue {
 	settings := config.Default()
 	d := &oneQueue{
 		t, NewDecider(&settings, func(raft.NodeID) bool { return true }, rand.New(rand.NewPCG(1, 2))),
-		NewImage().Apply(1, []Record{FeatureSet{Name: FeatureQueue, Level: level}}),
+		NewImage(),
 	}
 	d.do(routing.Declare, &routing.Queue{Name: queueName, Durable: true, Arguments: arguments})
 	return d
 }
 
 func (d *oneQueue) send(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-	decision, err := d.decider.Decide(d.image, req)
+	decision, err := d.decider.Decide(d.image, acl.Anonymous, req)
 	if err == nil {
 		d.image, err = RestoreImage(d.image.Apply(d.image.Version+1, decision.Records).Snapshot())
 	}
@@ -109,7 +110,7 @@ func (d *oneQueue) want(flag, want string) {
 // Any order of policies and alterations gives the value that a plain model gives.
 func TestSourcesDoNotOverwriteEachOther(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	d := declare(t, queueing.SourcesLevel, amqp.Table{}.With("x-max-length", int64(3)))
+	d := declare(t, amqp.Table{}.With("x-max-length", int64(3)))
 	policy, ceiling, altered := int64(-1), int64(-1), int64(-1)
 	for range 2000 {
 		n := r.Int64N(7) - 1
@@ -148,7 +149,7 @@ func TestSourcesDoNotOverwriteEachOther(t *testing.T) {
 }
 
 func TestOneRequestAltersTopicAndGroup(t *testing.T) {
-	d := declare(t, queueing.SourcesLevel, amqp.Table{}.With(routing.ArgQueueType, "quorum"))
+	d := declare(t, amqp.Table{}.With(routing.ArgQueueType, "quorum"))
 	d.alter("queue.max.messages="+strings.Repeat("0", 20_000)+"7", "share.delivery.count.limit=9")
 	d.policy(true, "max-length", 1)
 	d.want("max-messages", "1: 1 operator policy")
@@ -162,7 +163,7 @@ func TestOneRequestAltersTopicAndGroup(t *testing.T) {
 }
 
 func TestSourcesOfTheTTL(t *testing.T) {
-	d := declare(t, queueing.SourcesLevel, nil)
+	d := declare(t, nil)
 	wantOnMessages := func(want int64) {
 		t.Helper()
 		if got := d.image.Routing.MessageTTL("q"); got != want {
@@ -185,25 +186,22 @@ func TestSourcesOfTheTTL(t *testing.T) {
 	d.want("ttl", "-1: -1 default") // not the default of topics
 }
 
-// Below the level an alteration is only in the config, as release 0.5 has left it.
-func TestAlterationsBelowTheLevel(t *testing.T) {
-	d := declare(t, queueing.MarksLevel, nil)
-	d.alter("queue.max.messages=5")
+// Stored metadata may have an alteration only in the config.
+func TestAlterationThatIsOnlyInTheConfig(t *testing.T) {
+	d := declare(t, nil)
+	d.image = d.image.Apply(d.image.Version+1, []Record{ConfigChanged{
+		Scope: ScopeTopic, Topic: d.image.TopicsByName["q"].ID, Key: "queue.max.messages", Value: new("5"),
+	}})
 	d.policy(false, "max-length", 1000)
 	d.policy(false, "", -1)
 	d.want("max-messages", "5: 5 altered")
-	if level := d.image.Feature(FeatureQueue); level != queueing.MarksLevel {
-		t.Fatalf("the level has risen to %d", level)
-	}
-	d.image = d.image.Apply(d.image.Version+1, []Record{FeatureSet{Name: FeatureQueue, Level: queueing.SourcesLevel}})
 	d.policy(true, "max-length", 1)
 	d.policy(true, "", -1)
 	d.want("max-messages", "5: 5 altered")
 }
 
-// Tools write back all configs that they have read, which alters none of them.
 func TestWritingConfigsBackAltersNothing(t *testing.T) {
-	d := declare(t, queueing.SourcesLevel, nil)
+	d := declare(t, nil)
 	d.policy(false, "max-length", 5)
 	resource := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "q"}
 	for name, value := range d.image.TopicsByName["q"].Configs {
@@ -222,7 +220,7 @@ func TestWritingConfigsBackAltersNothing(t *testing.T) {
 
 // AlterConfigs removes cleanup.policy if a tool does not list it.
 func TestQueueGetsItsSettingsBackWithItsCleanupPolicy(t *testing.T) {
-	d := declare(t, queueing.SourcesLevel, amqp.Table{}.With(routing.ArgMessageTTL, int64(50)))
+	d := declare(t, amqp.Table{}.With(routing.ArgMessageTTL, int64(50)))
 	d.policy(true, "max-length", 5)
 	resource := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "q"}
 	req := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{resource}}
@@ -245,7 +243,7 @@ func (d *oneQueue) forget() *routing.Queue {
 }
 
 func TestRestoreLiftsACeilingThatIsGone(t *testing.T) {
-	d := declare(t, queueing.SourcesLevel, nil)
+	d := declare(t, nil)
 	d.alter("queue.max.messages=5")
 	d.policy(true, "max-length", 2)
 	saved := d.forget()
@@ -255,7 +253,7 @@ func TestRestoreLiftsACeilingThatIsGone(t *testing.T) {
 }
 
 func TestRestoreKeepsAlterations(t *testing.T) {
-	d := declare(t, queueing.SourcesLevel, nil)
+	d := declare(t, nil)
 	d.alter("queue.max.messages=5")
 	d.policy(true, "max-length", 2)
 	saved := d.forget()
@@ -274,7 +272,7 @@ func TestRestoreKeepsAlterations(t *testing.T) {
 // The messages from then have no time of their own, so it stays until it would cut that of new ones short.
 func TestTTLOfAnOldImport(t *testing.T) {
 	ttl := amqp.Table{}.With(routing.ArgMessageTTL, int64(50))
-	d := declare(t, queueing.SourcesLevel, ttl)
+	d := declare(t, ttl)
 	imported := routing.Change{Entry: &routing.Queue{Name: queueName, Policy: ttl}}
 	d.image = d.image.Apply(d.image.Version+1, []Record{routingChanged{imported}})
 	d.policy(false, "message-ttl", 50)

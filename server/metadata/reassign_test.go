@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/raft"
 )
 
@@ -340,7 +341,7 @@ func BenchmarkReassignTopic(b *testing.B) {
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, reassignment("t", p, 4, 1, 2).Topics[0].Partitions[0])
 	}
 	for b.Loop() {
-		if _, err := w.decider.Decide(w.image, req); err != nil {
+		if _, err := w.decider.Decide(w.image, acl.Anonymous, req); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -25,19 +25,13 @@ const (
 	kindBrokerUnregistered   recordKind = 9
 	kindFeatureSet           recordKind = 10
 	kindQuotaChanged         recordKind = 11
-
-	// Written only with security.version 1, because brokers of the first release do not know them.
-	kindACLsCreated  recordKind = 12
-	kindACLsDeleted  recordKind = 13
-	kindSCRAMChanged recordKind = 14
-	kindTokenSet     recordKind = 15
-	kindTokenDeleted recordKind = 16
-
-	// Written only with OwnersLevel.
-	kindOwnerChanged recordKind = 17
-
-	// Written only with RoutingLevel.
-	kindRoutingChanged recordKind = 18
+	kindACLsCreated          recordKind = 12
+	kindACLsDeleted          recordKind = 13
+	kindSCRAMChanged         recordKind = 14
+	kindTokenSet             recordKind = 15
+	kindTokenDeleted         recordKind = 16
+	kindOwnerChanged         recordKind = 17
+	kindRoutingChanged       recordKind = 18
 
 	// Written only with ReleaseLevel.
 	kindSettingsSet        recordKind = 19

@@ -101,9 +101,8 @@ func supportsFinalized(img *Image, req *kmsg.BrokerRegistrationRequest) bool {
 	return true
 }
 
-// registerBroker answers BrokerRegistration. Repeating a registration changes nothing. As long as
-// there is an old broker, the endpoints are left out.
-func (d *Decider) registerBroker(img *Image, req *kmsg.BrokerRegistrationRequest, old *OldBroker) Decision {
+// registerBroker answers BrokerRegistration. Repeating a registration changes nothing.
+func (d *Decider) registerBroker(img *Image, req *kmsg.BrokerRegistrationRequest) Decision {
 	resp := req.ResponseKind().(*kmsg.BrokerRegistrationResponse)
 	b := Broker{ID: raft.NodeID(req.BrokerID), Incarnation: req.IncarnationID}
 	if req.Rack != nil {
@@ -116,7 +115,7 @@ func (d *Decider) registerBroker(img *Image, req *kmsg.BrokerRegistrationRequest
 		case PeerListener:
 			b.PeerAddress = net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))
 		}
-		if name, ok := strings.CutPrefix(l.Name, endpointPrefix); ok && old == nil {
+		if name, ok := strings.CutPrefix(l.Name, endpointPrefix); ok {
 			b.Endpoints = append(b.Endpoints, Endpoint{Name: name, Host: l.Host, Port: int32(l.Port), Protocol: SecurityProtocol(l.SecurityProtocol)})
 		}
 	}

@@ -19,7 +19,7 @@ func (d *Decider) registryTopicRequest(
 ) (*kmsg.CreateTopicsRequestTopic, *failure) {
 	// A node of the last release does not send the tag.
 	foreign := img.Remembers() && !protocol.HasTag(&asked.UnknownTags, tagged.ByRegistry)
-	if img.Feature(registering.Feature) == 0 || foreign || len(asked.Configs) > 0 {
+	if foreign || len(asked.Configs) > 0 {
 		return nil, failf(kerr.InvalidRequest,
 			"Topic '%s' cannot be created: the name is reserved for the schema registry.", asked.Topic)
 	}

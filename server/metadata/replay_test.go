@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/acl"
 	"balsa/raft"
 )
 
@@ -27,7 +28,7 @@ func TestReplayEqualsLive(t *testing.T) {
 			restore(t, live, start)
 			for step := range 60 {
 				w.dead[raft.NodeID(random.IntN(5))] = random.IntN(3) == 0
-				d, err := w.decider.Decide(live.Image(), randomRequest(random))
+				d, err := w.decider.Decide(live.Image(), acl.Anonymous, randomRequest(random))
 				if err != nil {
 					t.Fatal(err)
 				}

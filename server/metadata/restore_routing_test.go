@@ -25,7 +25,7 @@ func TestRestoreOfADeclaration(t *testing.T) {
 	order := RestoreOrder{}.String()
 	img = img.Apply(1, []Record{create(1, "restored", order), create(2, "plain", ""), create(3, "log", order)})
 	send := func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-		decision, err := d.Decide(img, req)
+		decision, err := d.Decide(img, acl.Anonymous, req)
 		img = img.Apply(img.Version+1, decision.Records)
 		return decision.Response, err
 	}

@@ -13,7 +13,6 @@ import (
 	"balsa/protocol"
 	"balsa/protocol/amqp"
 	"balsa/protocol/rules/bounds"
-	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 	"balsa/protocol/tagged"
 )
@@ -72,12 +71,12 @@ func (r *Resolver) Routing(img *Image) routing.State {
 	restored := func(topic string) bool { return img.TopicsByName[topic].Configs[ConfigRestore] != "" }
 	return routing.State{
 		Topology: img.Routing, Version: img.Version, Kind: kind, Config: config, Denied: denied, Restored: restored,
-		Granted: granted, HashesPrefixes: img.Feature(FeatureQueue) >= queueing.SourcesLevel,
+		Granted: granted,
 	}
 }
 
 // alterRouting answers the routing.Operations of a request. The handler has checked their rights.
-func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequest, old *OldBroker) (Decision, error) {
+func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequest) (Decision, error) {
 	var ops routing.Operations
 	if err := wire.Decode(protocol.BytesTag(&req.UnknownTags, tagged.Routing), &ops); err != nil {
 		return Decision{}, failf(kerr.InvalidRequest, "%v", err)
@@ -87,10 +86,6 @@ func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequ
 	var all []Record
 	var matching time.Duration
 	for i, op := range ops {
-		if old != nil {
-			results[i] = amqp.Errorf(amqp.NotImplemented, "%s", old.failure().message)
-			continue
-		}
 		state := d.resolver.Routing(c.img)
 		state.Matching = &matching
 		plan, refused := state.Decide(op)

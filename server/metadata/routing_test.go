@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/protocol/amqp"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
@@ -20,7 +21,10 @@ import (
 func randomOperation(r *rand.Rand) routing.Operation {
 	name := func() routing.Name { return routing.Name{VHost: "/", Name: []string{"a.b", "a_b", "c@"}[r.IntN(3)]} }
 	policy := amqp.Table{}.With([]string{routing.ArgMessageTTL, routing.ArgDeliveryLimit}[r.IntN(2)], r.Int32N(3))
-	return routing.Operation{Verb: routing.Verb(r.IntN(10) % 7 * r.IntN(2)), Entry: []routing.Entry{
+	verbs := []routing.Verb{
+		routing.Declare, routing.Verify, routing.Delete, routing.DeleteUnused, routing.SetPolicy, routing.Expire,
+	}
+	return routing.Operation{Verb: verbs[r.IntN(10)%len(verbs)*r.IntN(2)], Entry: []routing.Entry{
 		&routing.Exchange{Name: name(), Type: routing.Fanout, AutoDelete: r.IntN(2) == 0},
 		&routing.Queue{Name: name(), AutoDelete: r.IntN(2) == 0, Policy: policy},
 		&routing.Binding{Source: name(), Destination: name().Name, ToExchange: r.IntN(2) == 0},
@@ -37,7 +41,7 @@ func TestRoutingStaysConsistent(t *testing.T) {
 	r, settings, img := rand.New(rand.NewPCG(5, 6)), config.Default(), NewImage()
 	d := NewDecider(&settings, func(raft.NodeID) bool { return true }, r)
 	send := func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-		decision, err := d.Decide(img, req)
+		decision, err := d.Decide(img, acl.Anonymous, req)
 		img = img.Apply(img.Version+1, decision.Records)
 		return decision.Response, err
 	}
@@ -79,8 +83,8 @@ func TestRoutingStaysConsistent(t *testing.T) {
 			t.Fatalf("the snapshot differs: %v", err)
 		}
 	}
-	if len(seen) != 5 || img.Feature(FeatureQueue) != policyLevel {
-		t.Errorf("saw %v, with queue.version %d", seen, img.Feature(FeatureQueue))
+	if len(seen) != 5 {
+		t.Errorf("saw %v", seen)
 	}
 }
 
@@ -91,7 +95,7 @@ func TestPolicyReachesManyQueues(t *testing.T) {
 	do := func(ops ...routing.Operation) {
 		t.Helper()
 		results, err := routing.Do(t.Context(), func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-			decision, err := d.Decide(img, req)
+			decision, err := d.Decide(img, acl.Anonymous, req)
 			img = img.Apply(img.Version+1, decision.Records)
 			return decision.Response, err
 		}, ops...)

@@ -106,17 +106,6 @@ func (d *Decider) checkPriority(img *Image, queue string, headers map[string]str
 	return checker.Add([]byte(priority.Header), []byte(value))
 }
 
-// scheduleLevel returns PauseLevel if a group's config is a schedule that needs it, or else 0.
-func scheduleLevel(config, value string) int16 {
-	if !isSchedule(config) {
-		return 0
-	}
-	if stored, _ := schedule.Read(value); stored.Extended() {
-		return PauseLevel
-	}
-	return 0
-}
-
 // redefinedSchedules returns the keys of the schedules that are new in after, or have another
 // definition than in before. To pause or resume a schedule does not redefine it.
 func redefinedSchedules(before, after map[string]string) (keys []owner.Key) {

@@ -103,32 +103,6 @@ func TestNumberOfSchedules(t *testing.T) {
 	}
 }
 
-// A leader of an earlier release would not send, and would forget the last ticks.
-func TestScheduleRaisesItsFeature(t *testing.T) {
-	w := newWorld(t, 1)
-	w.create("jobs", 1, 1, "cleanup.policy", "ack")
-	w.apply([]Record{FeatureSet{Name: FeatureQueue, Level: 2}})
-	d, err := w.decider.Decide(w.image, incremental(onGroup, "jobs", `share.schedule.s={"cron":"@daily"}`))
-	if err != nil || len(d.Raises) != 1 || d.Raises[0] != (FeatureSet{Name: FeatureQueue, Level: JobsLevel}) {
-		t.Errorf("raises %v, %v", d.Raises, err)
-	}
-}
-
-func TestLaterFormsOfSchedulesRaiseTheFeature(t *testing.T) {
-	w := newWorld(t, 1)
-	w.create("jobs", 1, 1, "cleanup.policy", "ack")
-	w.apply([]Record{FeatureSet{Name: FeatureQueue, Level: JobsLevel}})
-	for value, raises := range map[string]int{
-		`{"cron":"0  3 * * mon-fri/2","timezone":"UTC","message":"a"}`: 0, `{"cron":"@daily","skip_overlap":true}`: 1,
-		`{"cron":"@DAILY"}`: 1, `{"cron":"*/60 * * * *"}`: 1, `{"cron":"@daily","timezone":"utc"}`: 1,
-	} {
-		d, err := w.decider.Decide(w.image, incremental(onGroup, "jobs", "share.schedule.s="+value))
-		if err != nil || len(d.Records) == 0 || len(d.Raises) != raises || raises > 0 && d.Raises[0].Level != PauseLevel {
-			t.Errorf("%s raises %v, %v", value, d.Raises, err)
-		}
-	}
-}
-
 func TestSchedulesWithoutAKeyShareAPartition(t *testing.T) {
 	w := newWorld(t, 1)
 	w.create("jobs", 6, 1, "cleanup.policy", "ack")

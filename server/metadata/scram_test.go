@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/rules/bounds"
 	"balsa/server/auth/sasl"
 )
 
@@ -108,7 +109,7 @@ func TestSCRAMCredential(t *testing.T) {
 
 func TestSCRAMUserLimit(t *testing.T) {
 	w := newWorld(t, 1)
-	records := make([]Record, MaxSCRAMUsers-1)
+	records := make([]Record, bounds.MaxUsers-1)
 	for i := range records {
 		records[i] = SCRAMChanged{User: fmt.Sprint(i), Mechanism: 1, Credential: &SCRAMCredential{}}
 	}
@@ -116,7 +117,7 @@ func TestSCRAMUserLimit(t *testing.T) {
 	got := w.alterSCRAM(nil, upsertion("a", 1, 4096), upsertion("b", 1, 4096), upsertion("7", 1, 4096))
 	const want = "a; b: 44 The limit on users with a password in the cluster is reached: 100000. " +
 		"Delete users that are not needed. An administrator can raise limits-percent.; 7"
-	if got != want || len(w.image.SCRAM) != MaxSCRAMUsers {
+	if got != want || len(w.image.SCRAM) != bounds.MaxUsers {
 		t.Errorf("%s; %d users", got, len(w.image.SCRAM))
 	}
 	if got := w.alterSCRAM(nil, upsertion(strings.Repeat("x", maxPrincipalBytes+1), 1, 4096)); !strings.Contains(got, "Username must not have more than 2048 bytes") {

@@ -10,9 +10,6 @@ import (
 	"balsa/raft"
 )
 
-// Remembers reports whether the metadata has the cluster settings. Until then each node follows its own.
-func (img *Image) Remembers() bool { return img.Feature(FeatureRelease) >= ReleaseLevel }
-
 // enforcesACLs reports whether the settings of a cluster turn ACLs on.
 func (s Settings) enforcesACLs() bool { return s[SettingSecure] != "" || s[SettingAuthorize] != "" }
 

@@ -94,7 +94,7 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 		DeadLetterTopic:  get(ConfigDeadLetterTopic),
 		DeadLetterCopies: isTrue(get("errors.deadletterqueue.copy.record.enable")),
 	}
-	if number("share.delivery.count.limit") > math.MaxInt16 && img.Feature(FeatureQueue) >= RoutingLevel {
+	if number("share.delivery.count.limit") > math.MaxInt16 {
 		c.DeliveryLimit = 0
 	}
 	if _, set := img.GroupConfigs[group][shareAutoOffsetReset]; queue && !set {

@@ -23,7 +23,7 @@ func TestShareConfig(t *testing.T) {
 	}
 	img.GroupConfigs["g"] = map[string]string{
 		"share.auto.offset.reset": "by_duration:P1DT2H3M4.5S", "share.record.lock.duration.ms": "43200000",
-		"share.delivery.count.limit": "100000", "share.ordering": "key", "share.isolation.level": "read_committed",
+		"share.delivery.count.limit": "32767", "share.ordering": "key", "share.isolation.level": "read_committed",
 		"errors.deadletterqueue.topic.name": "dead", "errors.deadletterqueue.copy.record.enable": "false",
 		"share.renew.acknowledge.enable": "false", "share.partition.max.record.locks": "120000",
 	}
@@ -58,7 +58,6 @@ func TestQueueConfigs(t *testing.T) {
 func TestNoDeliveryLimit(t *testing.T) {
 	c := config.Default()
 	r, img := NewResolver(&c), NewImage()
-	img.Features[FeatureQueue] = RoutingLevel
 	for value, want := range map[string]int16{"32767": 32767, "32768": 0} {
 		img.GroupConfigs["g"] = map[string]string{"share.delivery.count.limit": value}
 		if got := r.ShareConfig(img, "g", true).DeliveryLimit; got != want {

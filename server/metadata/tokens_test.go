@@ -33,7 +33,7 @@ func newTokens(t *testing.T) *tokens {
 
 func (w *tokens) ask(by acl.Principal, req kmsg.Request) kmsg.Response {
 	w.t.Helper()
-	d, err := w.decider.DecideFor(w.image, req, by, nil)
+	d, err := w.decider.Decide(w.image, by, req)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -9,12 +9,6 @@ import (
 	"balsa/protocol/rules/queueing"
 )
 
-// DefaultFlushMessages is the default of flush.messages: a majority fsyncs every record before it
-// is acknowledged.
-//
-// Deprecated: the broker does not read it. DescribeConfigs returns the default.
-const DefaultFlushMessages = 1
-
 const (
 	typeBool   = kmsg.ConfigTypeBoolean
 	typeString = kmsg.ConfigTypeString
@@ -137,8 +131,8 @@ var topicConfigs = newConfigTable(slices.Concat(queueConfigs(), mirrorConfigs(),
 	},
 	{
 		Name: "queue.invalid.headers", Type: typeString, Default: "refuse", Hidden: true,
-		Feature: FeatureQueue, Level: PauseLevel, check: oneOf("refuse", "ignore"),
-		Doc: "In a queue: whether a record with an invalid delay or priority is refused, or stored with a warning.",
+		check: oneOf("refuse", "ignore"),
+		Doc:   "In a queue: whether a record with an invalid delay or priority is refused, or stored with a warning.",
 	},
 	{
 		Name: configCopyDisable, Type: typeBool, Default: "false",
@@ -190,7 +184,7 @@ var topicConfigs = newConfigTable(slices.Concat(queueConfigs(), mirrorConfigs(),
 		Doc: "The age, in ms, at which a segment rolls.",
 	},
 	{
-		Name: queueing.ExtrasConfig, Type: typeString, Default: "", Hidden: true, Feature: FeatureQueue, Level: 2,
+		Name: queueing.ExtrasConfig, Type: typeString, Default: "", Hidden: true,
 		check: jsonObject,
 		Doc: "The tags of a queue, and those of its SQS attributes that have no config of their own, " +
 			"as a JSON object. Set by the SQS protocol.",
@@ -201,10 +195,7 @@ var topicConfigs = newConfigTable(slices.Concat(queueConfigs(), mirrorConfigs(),
 	},
 }))
 
-// rareKafkaConfigs returns the topic configs that Kafka 4.0 has removed, or 4.4 has added. A
-// controller of release 0.5 refuses every change of a topic that has one, so they need a level of
-// queue.version that it lacks. They are hidden, so that a tool that writes back all configs does not
-// raise that level.
+// rareKafkaConfigs returns the topic configs that Kafka 4.0 has removed, or 4.4 has added.
 func rareKafkaConfigs() []ConfigDef {
 	const copiedAtOnce = kafkaerr.HasNoEffect + ": a segment is archived once it is closed."
 	all := []ConfigDef{
@@ -233,7 +224,7 @@ func rareKafkaConfigs() []ConfigDef {
 		{Name: "remote.copy.lag.ms", Type: typeLong, Default: "0", check: atLeast(-1), Doc: copiedAtOnce},
 	}
 	for i := range all {
-		all[i].Hidden, all[i].Feature, all[i].Level = true, FeatureQueue, queueing.SourcesLevel
+		all[i].Hidden = true
 	}
 	return all
 }
@@ -242,14 +233,12 @@ func rareKafkaConfigs() []ConfigDef {
 func queueConfigs() (all []ConfigDef) {
 	for _, s := range queueing.Settings {
 		d := ConfigDef{
-			Name: s.Config, Type: typeLong, Default: s.Default, Doc: s.Doc, Feature: FeatureQueue,
+			Name: s.Config, Type: typeLong, Default: s.Default, Doc: s.Doc,
 			check: between(s.Least, s.Most),
 		}
-		if s.Level > 1 { // tools write back all configs that they see, which must not raise the level further
-			d.Level, d.Hidden = s.Level, true
-		}
+		d.Hidden = s.Listing == queueing.IfSet
 		switch {
-		case s.Level == 0:
+		case s.Listing == queueing.DefinedElsewhere:
 			continue
 		case s.Choices != nil:
 			d.Type, d.check = typeString, oneOf(s.Choices...)

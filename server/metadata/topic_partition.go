@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"cmp"
 	"fmt"
 
 	"balsa/raft"
@@ -21,10 +20,3 @@ func (tp TopicPartition) Group() raft.GroupID {
 
 // String returns the topic's id and the partition, for messages to people.
 func (tp TopicPartition) String() string { return fmt.Sprintf("%s-%d", tp.Topic, tp.Partition) }
-
-// Compare orders by topic id, then by partition.
-//
-// Deprecated: compare Topic with TopicID.Compare, and then Partition.
-func (tp TopicPartition) Compare(other TopicPartition) int {
-	return cmp.Or(tp.Topic.Compare(other.Topic), cmp.Compare(tp.Partition, other.Partition))
-}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/raft"
 	"balsa/server/config"
 )
@@ -225,10 +226,10 @@ func TestTooMuchMetadata(t *testing.T) {
 	for i := range MaxEntryBytes/len(list) + 1 {
 		topics = append(topics, topicRequest(number(i), 1, 1, "leader.replication.throttled.replicas", list))
 	}
-	if d, err := w.decider.Decide(w.image, creation7(topics...)); !errors.Is(err, kerr.PolicyViolation) {
+	if d, err := w.decider.Decide(w.image, acl.Anonymous, creation7(topics...)); !errors.Is(err, kerr.PolicyViolation) {
 		t.Errorf("%d records, %v", len(d.Records), err)
 	}
-	if _, err := w.decider.Decide(w.image, creation7(topics[2:]...)); err != nil {
+	if _, err := w.decider.Decide(w.image, acl.Anonymous, creation7(topics[2:]...)); err != nil {
 		t.Errorf("two fewer: %v", err)
 	}
 }

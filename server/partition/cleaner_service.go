@@ -10,10 +10,6 @@ import (
 	"balsa/server/node/peer"
 )
 
-// CleanedService is the number under which Manager.ServeCleaned must be registered with
-// raft.Host.Handle.
-const CleanedService uint8 = peer.Compacted
-
 // cleanedService tells a partition's leader how far another node has compacted its replica.
 const cleanedService peer.Service[cleanedRequest, cleanedResponse] = peer.Compacted
 
@@ -45,17 +41,12 @@ func (m *Manager) cleanedBy(ctx context.Context, node raft.NodeID, id raft.Group
 	if !m.Host.Alive(node) { // waiting would delay the decisions about all other partitions
 		return 0, fmt.Errorf("ask node %d how far %s is compacted: %w", node, id, raft.ErrUnreachable)
 	}
-	resp, err := peer.Call(ctx, m.peers, node, cleanedService, cleanedRequest{id})
+	resp, err := peer.Call(ctx, m.Peers, node, cleanedService, cleanedRequest{id})
 	if err != nil {
 		m.Logger.Debug("a replica did not report how far it is compacted, so tombstones stay", "group", id, "node", node, "err", err)
 		return 0, fmt.Errorf("ask node %d how far %s is compacted: %w", node, id, err)
 	}
 	return resp.to, nil
-}
-
-// ServeCleaned serves CleanedService.
-func (m *Manager) ServeCleaned(ctx context.Context, from raft.NodeID, request []byte) ([]byte, error) {
-	return peer.Encoded(cleanedService, m.serveCleaned)(ctx, from, request)
 }
 
 func (m *Manager) serveCleaned(_ context.Context, _ raft.NodeID, r cleanedRequest) (cleanedResponse, error) {

@@ -15,6 +15,7 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
+	"balsa/server/node/peer"
 )
 
 // compacted returns the configs of a topic that is compacted whenever anything is dirty.
@@ -390,13 +391,13 @@ func TestServeCleaned(t *testing.T) {
 	if _, err := f.manager.cleanedBy(ctx, 1, raft.GroupID{Partition: 5}); err == nil {
 		t.Error("a replica that is not there was compacted")
 	}
-	// These are the bytes of release 207382b.
-	answer, err := f.manager.ServeCleaned(ctx, 2, []byte("\x01"+f.partition().ID.String()))
+	serve := peer.Encoded(cleanedService, f.manager.serveCleaned)
+	answer, err := serve(ctx, 2, []byte("\x01"+f.partition().ID.String()))
 	if want := binary.BigEndian.AppendUint64([]byte{1}, uint64(got)); err != nil || !bytes.Equal(answer, want) {
 		t.Errorf("answered %x, %v; want %x", answer, err, want)
 	}
 	for _, request := range []string{"", "\x02", "\x01garbage"} {
-		if _, err := f.manager.ServeCleaned(ctx, 1, []byte(request)); err == nil {
+		if _, err := serve(ctx, 1, []byte(request)); err == nil {
 			t.Errorf("answered %q", request)
 		}
 	}

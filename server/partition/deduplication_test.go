@@ -171,7 +171,7 @@ func TestRepeatedWhileInFlight(t *testing.T) {
 	send := func() (*Append, error) {
 		b, err := batch.BuildRecords([]batch.Record{message("1", "a")}, batch.BuildOptions{})
 		f.must(err)
-		return p.Produce(b, nil)
+		return p.Produce(Sender{}, b, nil)
 	}
 	original, err := send()
 	f.must(err)

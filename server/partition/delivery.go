@@ -13,7 +13,6 @@ import (
 	"balsa/log/batch"
 	"balsa/protocol/rules/keylimit"
 	"balsa/protocol/rules/mirroring"
-	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
 	"balsa/server/metadata"
@@ -44,7 +43,6 @@ func (m *Manager) newDelivery(p *Partition) *delivery.Engine {
 			return m.DeadLetters.WriteDeadLetters(ctx, topic, p.TopicPartition(), records)
 		},
 		Now: p.correctNow, Logger: m.Logger, Turns: &m.filters,
-		JobsLevel:      func() bool { return p.image().Feature(metadata.FeatureQueue) >= metadata.JobsLevel },
 		ReceivedBefore: p.receivedBefore, FreedBelow: func() log.Offset { return p.reclaimState().reached },
 		CaughtUp: m.caughtUp.Load, Bounds: m.Bounds, Indexes: m.ledgers.indexes,
 
@@ -61,8 +59,7 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 	config := delivery.GroupConfig{
 		Policy: share.Policy{
 			LockMs: c.LockDuration.Milliseconds(), DeliveryLimit: c.DeliveryLimit, MaxLocks: c.MaxLocks,
-			Renew: c.Renew, Ordered: c.KeyOrder, KeepFirst: image.Feature(metadata.FeatureQueue) >= 2,
-			Marks: image.Feature(metadata.FeatureQueue) >= queueing.MarksLevel,
+			Renew: c.Renew, Ordered: c.KeyOrder,
 		},
 		ReadCommitted:   c.ReadCommitted,
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,

@@ -11,7 +11,6 @@ import (
 	"balsa/protocol/rules/keylimit"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/schedule"
-	"balsa/server/metadata"
 )
 
 // inspector looks at the keys and headers of a client's batch while it is validated. It finds delays
@@ -149,8 +148,7 @@ func (p *Partition) reportFindings(in *inspector, h *batch.Header, client string
 		p.warn("share groups ignore balsa.delay.ms, balsa.deliver.at and balsa.priority in a topic that is no queue",
 			"client", client)
 	case in.invalid.total == 0:
-	case c.IgnoreInvalidHeaders, p.image().Feature(metadata.FeatureQueue) < metadata.PauseLevel:
-		// An upgrade alone must not stop a producer.
+	case c.IgnoreInvalidHeaders:
 		p.warn("storing messages whose delay or priority is invalid", "client", client,
 			"problem", in.invalid.Records[0].Message)
 	default:

@@ -27,7 +27,7 @@ func (f *fixture) sendFrom(codec batch.Codec, records ...batch.Record) (logged s
 	p := f.partition()
 	defer func(logger *slog.Logger) { p.logger = logger }(p.logger)
 	p.logger = slog.New(slog.NewTextHandler(&lines, nil))
-	a, err := p.ProduceFrom("app", b, nil, nil)
+	a, err := p.Produce(Sender{Client: "app"}, b, nil)
 	if err == nil {
 		_, err = a.Wait(f.t.Context())
 	}
@@ -36,7 +36,6 @@ func (f *fixture) sendFrom(codec batch.Codec, records ...batch.Record) (logged s
 
 func TestQueueRefusesAnInvalidDelay(t *testing.T) {
 	f := newQueue(t, nil, nil)
-	f.image.Features[metadata.FeatureQueue] = metadata.PauseLevel
 	for i, codec := range []batch.Codec{batch.CodecNone, batch.CodecGzip} {
 		logged, err := f.sendFrom(codec, value("a"), headed("balsa.delay.ms", "24h"), headed("balsa.delay.ms", "5"))
 		refused, ok := errors.AsType[*RecordErrors](err)
@@ -65,7 +64,6 @@ func TestHeadersThatAreOnlyLogged(t *testing.T) {
 	} {
 		record := headed(c.name, c.value)
 		f := newQueue(t, c.configs, nil)
-		f.image.Features[metadata.FeatureQueue] = metadata.PauseLevel
 		record.Timestamp = f.clock().UnixMilli()
 		if logged, err := f.sendFrom(batch.CodecNone, record); err != nil || !strings.Contains(logged, c.logged) {
 			t.Errorf("%s=%s: %v, logged %q", c.name, c.value, err, logged)
@@ -99,7 +97,6 @@ func TestFifoNameWithoutItsRulesIsLogged(t *testing.T) {
 
 func TestDeadLetterKeepsAnInvalidPriority(t *testing.T) {
 	f := newQueue(t, nil, nil)
-	f.image.Features[metadata.FeatureQueue] = metadata.PauseLevel
 	b, err := batch.BuildRecords([]batch.Record{headed("balsa.priority", "urgent")}, batch.BuildOptions{})
 	f.must(err)
 	a, err := f.partition().ProduceDeadLetters(b)
@@ -134,11 +131,4 @@ func TestMisplacedKeys(t *testing.T) {
 			t.Errorf("%v: still reported after a day", c.group)
 		}
 	}
-}
-
-func TestAnUpgradeAloneRefusesNoHeader(t *testing.T) {
-	f := newQueue(t, nil, nil)
-	f.image.Features[metadata.FeatureQueue] = metadata.JobsLevel
-	f.enqueue(batch.Record{Value: []byte("v"), Headers: []batch.RecordHeader{{Key: []byte("balsa.priority"), Value: []byte("9")}}})
-	f.want("stored", f.receive("m", 1), "v/1")
 }

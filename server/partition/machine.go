@@ -12,7 +12,6 @@ import (
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/protocol/rules/mirroring"
 	"balsa/raft"
 	"balsa/server/partition/catalog"
 	"balsa/server/queue/delivery"
@@ -171,9 +170,7 @@ func (m *machine) compact(e raft.Entry) {
 	}
 }
 
-// machineVersion is the version of the encoded state. Version 1 had no transactions, 2 no
-// compaction, 3 no share groups, 4 no deletions of share groups, 5 no reclaimState, and 6 no
-// mirrorState. Versions 5 and 6 are written while they suffice, so that earlier releases can read them.
+// machineVersion is the version of the encoded state. log/FORMAT.md has all versions.
 const machineVersion = 7
 
 // Snapshot encodes the state: the catalog if there is one, the version, and the parts in the order
@@ -194,16 +191,8 @@ func (m *machine) StreamSnapshot() iter.Seq[[]byte] {
 	e.Varint(int64(m.p.logStartOffset()))
 	coveredFields(e.Fields(), &m.covered)
 	m.compaction.Fields(e.Fields())
-	switch {
-	case m.mirror.Phase != mirroring.Unused:
-		m.reclaim.Fields(e.Fields())
-		m.mirror.Fields(e.Fields())
-	case m.reclaim.index > 0:
-		m.reclaim.Fields(e.Fields())
-		e.B[0] = 6
-	default:
-		e.B[0] = 5
-	}
+	m.reclaim.Fields(e.Fields())
+	m.mirror.Fields(e.Fields())
 	head, groups, producers := catalog.Join(m.p.archived(), e.B), m.p.delivery.Stream(), m.producers.appendTo(nil)
 	return func(yield func([]byte) bool) {
 		if !yield(head) {

@@ -50,7 +50,7 @@ type ManagerConfig struct {
 	Journal        *journal.Journal // nil: each log fsyncs its own files
 	Budget         *throttle.Disk   // nil: background work does not yield to appends
 	Host           *raft.Host
-	Call           peer.CallFunc // nil: Host.Call, which sends no basis
+	Peers          *peer.Peers
 	Resolver       *metadata.Resolver
 	Shards         Shards
 	DeadLetters    DeadLetters
@@ -95,7 +95,6 @@ type ManagerConfig struct {
 // cluster's metadata says. It is safe for concurrent use.
 type Manager struct {
 	ManagerConfig
-	peers   *peer.Peers // over Call
 	logsDir string
 	cleaner *cleaner
 	slots   chan struct{}  // see Partition.slots
@@ -138,11 +137,8 @@ const sweepInterval = 5 * time.Second
 
 // NewManager returns a Manager without replicas.
 func NewManager(c ManagerConfig) (*Manager, error) {
-	if c.Call == nil {
-		c.Call = c.Host.Call
-	}
 	m := &Manager{
-		ManagerConfig: c, peers: peer.New(c.Call, c.Logger), logsDir: path.Join(c.Dir, LogsDir),
+		ManagerConfig: c, logsDir: path.Join(c.Dir, LogsDir),
 		replicas: map[raft.GroupID]*localReplica{}, unremoved: map[raft.GroupID]bool{},
 		slots: make(chan struct{}, runtime.GOMAXPROCS(0)), reads: log.NewMemory(memory.CompactedReads.Bytes()),
 		ledgers: newLedgers(c.Bounds),
@@ -151,6 +147,7 @@ func NewManager(c ManagerConfig) (*Manager, error) {
 	}
 	m.cleaner, m.evictor.Evict = newCleaner(m), m.evictProducers
 	m.image.Store(metadata.NewImage())
+	peer.Handle(c.Peers, cleanedService, m.serveCleaned)
 	if err := c.FS.MkdirAll(m.logsDir); err != nil {
 		return nil, fmt.Errorf("create %s: %w", m.logsDir, err)
 	}

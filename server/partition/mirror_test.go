@@ -385,7 +385,7 @@ func TestMirrorRefusesOrdinaryWriters(t *testing.T) {
 	p := f.partition()
 	for range 2 {
 		errs := map[string]error{}
-		_, errs["produce"] = p.Produce(records(t, -1, -1, -1, "a"), nil)
+		_, errs["produce"] = p.Produce(Sender{}, records(t, -1, -1, -1, "a"), nil)
 		_, errs["dead letters"] = p.ProduceDeadLetters(records(t, -1, -1, -1, "a"))
 		_, errs["tick"] = p.ProduceTick(schedule.Producer("s", 1), f.clock(), batch.Record{})
 		_, errs["verify"] = p.Verify(sourceTransaction(t, 0, 1, "a").Header(), true)

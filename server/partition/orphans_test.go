@@ -9,6 +9,7 @@ import (
 	"balsa/raft"
 	"balsa/server/config"
 	"balsa/server/metadata"
+	"balsa/server/node/peer/peertest"
 )
 
 // Orphans are judged by the newest image. An older one, from the caller or from the last Sync, may
@@ -30,7 +31,12 @@ func TestOrphansAreJudgedByTheNewestImage(t *testing.T) {
 			if err := fs.MkdirAll("data"); err != nil {
 				t.Fatal(err)
 			}
-			m, err := NewManager(ManagerConfig{Node: node, Dir: "data", FS: fs, Resolver: defaults(), Logger: slog.New(slog.DiscardHandler)})
+			m, err := NewManager(
+				ManagerConfig{
+					Peers: new(peertest.Network).Node(1), Node: node, Dir: "data", FS: fs, Resolver: defaults(),
+					Logger: slog.New(slog.DiscardHandler),
+				},
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -54,7 +60,12 @@ func TestSyncIgnoresAnOlderImage(t *testing.T) {
 	if err := fs.MkdirAll("data"); err != nil {
 		t.Fatal(err)
 	}
-	m, err := NewManager(ManagerConfig{Node: 1, Dir: "data", FS: fs, Resolver: defaults(), Logger: slog.New(slog.DiscardHandler)})
+	m, err := NewManager(
+		ManagerConfig{
+			Peers: new(peertest.Network).Node(1), Node: 1, Dir: "data", FS: fs, Resolver: defaults(),
+			Logger: slog.New(slog.DiscardHandler),
+		},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}

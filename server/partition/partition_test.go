@@ -21,6 +21,7 @@ import (
 	"balsa/raft"
 	"balsa/server/config"
 	"balsa/server/metadata"
+	"balsa/server/node/peer/peertest"
 )
 
 // fixture is a node with a Manager, but without a network. Its clock is moved by the test.
@@ -82,7 +83,8 @@ func (f *fixture) start() {
 	}
 	f.host = host
 	f.manager, err = NewManager(ManagerConfig{
-		Node: 1, Dir: "data", FS: f.fs, Syncer: raft.NewSyncer(4), Host: host, Resolver: metadata.NewResolver(&c),
+		Peers: new(peertest.Network).Node(1),
+		Node:  1, Dir: "data", FS: f.fs, Syncer: raft.NewSyncer(4), Host: host, Resolver: metadata.NewResolver(&c),
 		Logger: slog.New(slog.DiscardHandler), Now: f.clock, RetentionCheck: time.Minute, Latest: f.latest.Load,
 		Stale: f.stale.Load, ClockAgreed: func(time.Time) bool { return f.ahead.Load() == 0 },
 		MayDelete:   func(time.Time) bool { return f.ahead.Load() == 0 },
@@ -91,7 +93,6 @@ func (f *fixture) start() {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	host.Handle(CleanedService, f.manager.ServeCleaned)
 	f.manager.Sync(f.image)
 }
 
@@ -140,7 +141,7 @@ func records(t testing.TB, producer int64, epoch int16, sequence int32, values .
 
 func (f *fixture) produce(b batch.Batch) (Produced, error) {
 	f.t.Helper()
-	a, err := f.partition().Produce(b, nil)
+	a, err := f.partition().Produce(Sender{}, b, nil)
 	if err != nil {
 		return Produced{}, err
 	}
@@ -213,7 +214,7 @@ func TestRetriesAreStoredOnce(t *testing.T) {
 	var appends []*Append
 	for i := range int32(5) {
 		for range 2 {
-			a, err := p.Produce(records(t, 9, 0, i, fmt.Sprint("v", i)), nil)
+			a, err := p.Produce(Sender{}, records(t, 9, 0, i, fmt.Sprint("v", i)), nil)
 			if err != nil {
 				t.Fatalf("batch %d: %v", i, err)
 			}
@@ -254,14 +255,14 @@ func TestRetriesAreStoredOnce(t *testing.T) {
 func TestGapInFlightIsRefused(t *testing.T) {
 	f := newFixture(t, nil)
 	p := f.partition()
-	first, err := p.Produce(records(t, 3, 0, 0, "a", "b"), nil)
+	first, err := p.Produce(Sender{}, records(t, 3, 0, 0, "a", "b"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.Produce(records(t, 3, 0, 3, "d"), nil); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+	if _, err := p.Produce(Sender{}, records(t, 3, 0, 3, "d"), nil); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 		t.Errorf("a gap behind a batch in flight: %v", err)
 	}
-	second, err := p.Produce(records(t, 3, 0, 2, "c"), nil)
+	second, err := p.Produce(Sender{}, records(t, 3, 0, 2, "c"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,11 +282,11 @@ func TestSharedAppendSurvivesReuseOfItsMemory(t *testing.T) {
 	f := newFixture(t, nil)
 	p := f.partition()
 	b := records(t, 4, 0, 0, "x")
-	first, err := p.Produce(b, nil)
+	first, err := p.Produce(Sender{}, b, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	retry, err := p.Produce(records(t, 4, 0, 0, "x"), nil)
+	retry, err := p.Produce(Sender{}, records(t, 4, 0, 0, "x"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -315,7 +316,7 @@ func TestValidation(t *testing.T) {
 		"future":    {late, kerr.InvalidTimestamp},
 		"empty":     {nil, batch.ErrCorrupt},
 	} {
-		if _, err := f.partition().Produce(tt.b, nil); !errors.Is(err, tt.want) {
+		if _, err := f.partition().Produce(Sender{}, tt.b, nil); !errors.Is(err, tt.want) {
 			t.Errorf("%s: %v, want %v", name, err, tt.want)
 		}
 	}

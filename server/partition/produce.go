@@ -55,8 +55,14 @@ type Produced struct {
 // INVALID_TIMESTAMP, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
 // KAFKA_STORAGE_ERROR, and POLICY_VIOLATION at a limit of package bounds, from a full queue, from a
 // mirror and from the log of the schema registry.
-func (p *Partition) Produce(b batch.Batch, v *Verification) (*Append, error) {
-	return p.ProduceBy(Sender{}, b, v)
+//
+// It marks the records that pose as dead letters of topics to which the sender may not write, and
+// those that name another user as their sender.
+func (p *Partition) Produce(from Sender, b batch.Batch, v *Verification) (*Append, error) {
+	return p.produce(b, v, produceOptions{
+		minSpace: raft.SpaceAmple, maxBytes: largestBatch(p.config.Load()),
+		mayWrite: from.MayWrite, user: from.User, client: from.Client, onFull: from.OnFull, registry: from.Registry,
+	})
 }
 
 // Sender describes the client that produces a batch.
@@ -67,15 +73,6 @@ type Sender struct {
 	User     string
 	OnFull   queueing.OnFull
 	Registry bool // it is the schema registry
-}
-
-// ProduceBy is Produce for a client. It marks the records that pose as dead letters of topics to
-// which the client may not write, and those that name another user as their sender.
-func (p *Partition) ProduceBy(from Sender, b batch.Batch, v *Verification) (*Append, error) {
-	return p.produce(b, v, produceOptions{
-		minSpace: raft.SpaceAmple, maxBytes: largestBatch(p.config.Load()),
-		mayWrite: from.MayWrite, user: from.User, client: from.Client, onFull: from.OnFull, registry: from.Registry,
-	})
 }
 
 // largestDeadLetter bounds a batch of dead letters, in bytes. Clients must be able to fetch it.

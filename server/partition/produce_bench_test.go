@@ -19,7 +19,7 @@ func BenchmarkProduce(b *testing.B) {
 			b.Fatal(err)
 		}
 		producer.Sequence++
-		a, err := p.Produce(one, nil)
+		a, err := p.Produce(Sender{}, one, nil)
 		if err != nil {
 			b.Fatal(err)
 		}

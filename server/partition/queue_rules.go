@@ -20,10 +20,10 @@ import (
 // periodic work on queues is in time for a longer one.
 const shortTTL = 5000
 
-// queueRules returns the rules that the topic sets for all its share groups, at the feature level of image.
+// queueRules returns the rules that the topic sets for all its share groups.
 func (p *Partition) queueRules(image *metadata.Image) queueing.Rules {
 	c := p.config.Load()
-	if !c.CleanupAck || image.Feature(metadata.FeatureQueue) < metadata.RoutingLevel {
+	if !c.CleanupAck {
 		return queueing.Rules{}
 	}
 	rules := queueing.Rules{

@@ -7,22 +7,7 @@ import (
 	"balsa/log/batch"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/queueing"
-	"balsa/server/metadata"
 )
-
-// Groups cache their settings by the version of the newest metadata, so the later Sync changes nothing.
-func TestRaisedLevelEnablesTheRulesBeforeSync(t *testing.T) {
-	f := newQueue(t, map[string]string{}, nil)
-	raised := *f.image
-	raised.Version, raised.Features = raised.Version+1, map[string]int16{metadata.FeatureQueue: metadata.RoutingLevel}
-	if f.manager.groupConfig(f.partition(), "g").Queue.Enabled {
-		t.Fatal("the rules apply below their level")
-	}
-	f.latest.Store(&raised)
-	if !f.manager.groupConfig(f.partition(), "g").Queue.Enabled {
-		t.Error("the rules do not apply at their level")
-	}
-}
 
 func TestFullQueueAcceptsARetry(t *testing.T) {
 	for _, deduplication := range []string{"none", "content"} {
@@ -30,13 +15,12 @@ func TestFullQueueAcceptsARetry(t *testing.T) {
 			queueing.ConfigMaxMessages: "1", queueing.ConfigOverflow: queueing.RejectPublish,
 			"queue.deduplication": deduplication,
 		}, nil)
-		f.image.Features[metadata.FeatureQueue] = metadata.RoutingLevel
 		f.manager.CaughtUp()
 		send := func(sequence int32, text string) error {
 			options := batch.BuildOptions{Producer: &batch.Producer{ID: 7, Sequence: sequence}}
 			b, err := batch.BuildRecords([]batch.Record{value(text)}, options)
 			f.must(err)
-			a, err := f.partition().Produce(b, nil)
+			a, err := f.partition().Produce(Sender{}, b, nil)
 			if err == nil {
 				_, err = a.Wait(t.Context())
 			}

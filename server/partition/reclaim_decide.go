@@ -9,7 +9,6 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft"
-	"balsa/server/metadata"
 	"balsa/server/queue/delivery"
 )
 
@@ -60,9 +59,6 @@ func (c *churn) look(w *delivery.Windows, start log.Offset) {
 // reclaimLimit returns the offset below which finished records may go, unless a consumer group needs
 // them. ok is false if the leader has nothing to decide.
 func (p *Partition) reclaimLimit(g *raft.Group) (limit log.Offset, ok bool) {
-	if p.image().Feature(metadata.FeatureQueue) < metadata.PauseLevel {
-		return 0, false
-	}
 	held := p.plog.Size() >= p.leastReclaim() && p.isHeld()
 	if !held && !p.mayReclaim() {
 		return 0, false

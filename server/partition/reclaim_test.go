@@ -13,9 +13,7 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
-	"balsa/protocol/rules/queueing"
 	"balsa/raft"
-	"balsa/server/metadata"
 	"balsa/server/queue/delivery"
 	"balsa/server/queue/share"
 )
@@ -34,7 +32,6 @@ func testHeldQueue(t *testing.T, topic map[string]string, test func(*heldQueue))
 		configs := map[string]string{"internal.segment.bytes": fmt.Sprint(reclaimSegment)}
 		maps.Copy(configs, topic)
 		f := newQueue(t, configs, map[string]string{"share.key.rate": "1000000/1h", "share.record.lock.duration.ms": "60000"})
-		f.image.Features[metadata.FeatureQueue] = metadata.PauseLevel
 		test(&heldQueue{compactedQueue: &compactedQueue{fixture: f, rnd: rand.New(rand.NewPCG(1, 2))}, committed: NothingNeeded})
 	})
 }
@@ -159,7 +156,6 @@ func TestChangesOfReleasedJobsLeaveTheDisk(t *testing.T) {
 	} {
 		testHeldQueue(t, tc.topic, func(f *heldQueue) {
 			f.committed = tc.committed
-			f.image.Features[metadata.FeatureQueue] = metadata.RoutingLevel
 			f.image.GroupConfigs[group]["share.delivery.count.limit"] = "-1"
 			f.image.Version++
 			const jobs = 40
@@ -192,7 +188,6 @@ func TestChangesOfReleasedJobsLeaveTheDisk(t *testing.T) {
 
 func TestFormerQueueWithRestatedChangesStaysQuiet(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.image.Features[metadata.FeatureQueue] = metadata.RoutingLevel
 		f.image.GroupConfigs[group]["share.delivery.count.limit"] = "-1"
 		f.image.Version++
 		f.enqueue(value("job"))
@@ -221,7 +216,6 @@ func TestFormerQueueWithRestatedChangesStaysQuiet(t *testing.T) {
 // A replica that copies the log gets gaps in place of the entries that cancelled the jobs.
 func TestCancellationsAreRestated(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.image.Features[metadata.FeatureQueue] = queueing.MarksLevel
 		f.image.Version++
 		f.enqueueBatch(value("done"), value("cancelled"))
 		d, err := f.partition().Delivery().Cancel(group, 1)
@@ -236,7 +230,8 @@ func TestCancellationsAreRestated(t *testing.T) {
 				other.Apply(e.Index, e.Payload)
 			}
 		}
-		if empty := f.manager.newDelivery(f.partition()); bytes.Equal(other.AppendTo(nil), empty.AppendTo(nil)) {
+		stateOf := func(e *delivery.Engine) []byte { return bytes.Join(slices.Collect(e.Stream()), nil) }
+		if bytes.Equal(stateOf(other), stateOf(f.manager.newDelivery(f.partition()))) {
 			t.Error("the restatement lacks the cancellation")
 		}
 	})
@@ -319,19 +314,6 @@ func TestReclaimWaitsForTheBackup(t *testing.T) {
 		p.group.Load().KeepFrom(p.plog.LastIndex()+1, time.Hour)
 		f.tend()
 		f.wantFreed(true)
-	})
-}
-
-func TestReclaimNeedsItsFeatureLevel(t *testing.T) {
-	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.image.Features[metadata.FeatureQueue] = metadata.JobsLevel
-		f.delayedJob()
-		f.pass(100, group)
-		f.tend()
-		f.wantFreed(false)
-		if version := f.partition().machine.Snapshot()[0]; version != 5 {
-			f.t.Errorf("the state has version %d, which earlier releases cannot read", version)
-		}
 	})
 }
 

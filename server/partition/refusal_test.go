@@ -107,7 +107,7 @@ func TestProducerWaitsForTheBatchesBehindAFailedOne(t *testing.T) {
 			if _, err := p.Verify(b.Header(), true); !errors.Is(err, kerr.NotLeaderForPartition) {
 				t.Errorf("verification of batch %d: %v", sequence, err)
 			}
-			if _, err := p.Produce(b, nil); !errors.Is(err, kerr.NotLeaderForPartition) {
+			if _, err := p.Produce(Sender{}, b, nil); !errors.Is(err, kerr.NotLeaderForPartition) {
 				t.Errorf("batch %d: %v", sequence, err)
 			}
 		}
@@ -118,7 +118,7 @@ func TestProducerWaitsForTheBatchesBehindAFailedOne(t *testing.T) {
 		p.mu.Lock()
 		second.proposal = first.proposal
 		p.mu.Unlock()
-		if _, err := p.Produce(records(t, 9, 0, 1, "b"), nil); !errors.Is(err, kerr.NotLeaderForPartition) {
+		if _, err := p.Produce(Sender{}, records(t, 9, 0, 1, "b"), nil); !errors.Is(err, kerr.NotLeaderForPartition) {
 			t.Fatalf("the second batch before the first, when both have failed: %v", err)
 		}
 		for sequence, value := range []string{"a", "b"} {

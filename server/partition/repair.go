@@ -193,11 +193,6 @@ func (m *Manager) EndRejoining() error {
 	return nil
 }
 
-// Settle is EndRejoining.
-//
-// Deprecated: use EndRejoining.
-func (m *Manager) Settle() error { return m.EndRejoining() }
-
 // closeForRebuild takes an open replica out of service, and closes it. The caller holds m.syncing.
 func (m *Manager) closeForRebuild(r *localReplica) error {
 	m.mu.Lock()

@@ -81,7 +81,7 @@ func TestShareAcquiresBeforeCommit(t *testing.T) {
 	f := newQueue(t, nil, nil)
 	release := f.holdCommits()
 	p := f.partition()
-	a, err := p.Produce(records(t, -1, -1, -1, "x"), nil)
+	a, err := p.Produce(Sender{}, records(t, -1, -1, -1, "x"), nil)
 	f.must(err)
 	var taken *delivery.Delivery
 	for deadline := time.Now().Add(20 * time.Second); taken == nil && time.Now().Before(deadline); time.Sleep(time.Millisecond) {

@@ -122,7 +122,7 @@ func TestShareExpiresNothingAborted(t *testing.T) {
 func TestDeadLettersMayExceedTheLimit(t *testing.T) {
 	f := newQueue(t, map[string]string{"max.message.bytes": "1000", "compression.type": "lz4"}, nil)
 	large := records(t, -1, -1, -1, strings.Repeat("x", 1000))
-	if _, err := f.partition().Produce(slices.Clone(large), nil); !errors.Is(err, batch.ErrTooLarge) {
+	if _, err := f.partition().Produce(Sender{}, slices.Clone(large), nil); !errors.Is(err, batch.ErrTooLarge) {
 		t.Errorf("a producer's batch: %v", err)
 	}
 	a, err := f.partition().ProduceDeadLetters(large)

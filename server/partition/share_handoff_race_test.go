@@ -40,7 +40,7 @@ func (f *fixture) wantAwake(w *delivery.WaitingFetch) {
 // emit produces a record without waiting for it.
 func (f *fixture) emit(v string) {
 	f.t.Helper()
-	_, err := f.partition().Produce(records(f.t, -1, -1, -1, v), nil)
+	_, err := f.partition().Produce(Sender{}, records(f.t, -1, -1, -1, v), nil)
 	f.must(err)
 }
 
@@ -147,7 +147,7 @@ func TestHandOffUnderLoad(t *testing.T) {
 	for range 2 {
 		wg.Go(func() {
 			for range each {
-				a, err := p.Produce(records(t, -1, -1, -1, "x"), nil)
+				a, err := p.Produce(Sender{}, records(t, -1, -1, -1, "x"), nil)
 				if err == nil {
 					_, err = a.Wait(t.Context())
 				}

@@ -179,7 +179,7 @@ func TestAssignOffsets(t *testing.T) {
 	}
 	produce := func(b batch.Batch) {
 		t.Helper()
-		a, err := f.partition().Produce(b, nil)
+		a, err := f.partition().Produce(Sender{}, b, nil)
 		f.must(err)
 		_, err = a.Wait(t.Context())
 		f.must(err)

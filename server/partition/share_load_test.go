@@ -34,7 +34,7 @@ func TestShareUnderLoad(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				a, err := p.Produce(b, nil)
+				a, err := p.Produce(Sender{}, b, nil)
 				if err == nil {
 					_, err = a.Wait(context.Background())
 				}

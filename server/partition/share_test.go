@@ -596,31 +596,3 @@ func TestShareSpreads(t *testing.T) {
 		}
 	}
 }
-
-// Programs may still use the names of the first release, with a Waiter for both kinds of fetches.
-func TestDeprecatedNames(t *testing.T) {
-	f := newQueue(t, nil, nil)
-	p, w := f.partition(), NewWaiter(1, false)
-	p.ShareWatch(w, group)
-	w.Offer(ShareAcquire{Group: group, Member: "m", MaxRecords: 9, MaxBytes: 1 << 20, MinOne: true})
-	f.enqueue(value("a"))
-	<-w.C()
-	w.Withdraw()
-	a := p.ShareHanded(w)
-	p.ShareUnwatch(w, group, true)
-	if a == nil {
-		t.Fatal("nothing was handed over")
-	}
-	_, err := a.Wait(t.Context())
-	f.must(err)
-	p.ShareReturn(group, "m", a)
-	if a, err = p.ShareAcquire(ShareAcquire{Group: group, Member: "n", MaxRecords: 9, MaxBytes: 1 << 20}); err != nil || a == nil {
-		t.Fatalf("acquired %v, %v", a, err)
-	}
-	c, err := p.ShareAcknowledge(ShareAcknowledge{Group: group, Member: "n", Acks: []share.Ack{{Types: []share.AckType{share.Accept}}}})
-	f.must(err)
-	f.must(c.Wait(t.Context()))
-	if s, err := p.ShareState(group, 0); err != nil || s.Start != 1 {
-		t.Errorf("%+v, %v", s, err)
-	}
-}

@@ -39,7 +39,7 @@ func (f *fixture) write(values ...string) {
 	f.t.Helper()
 	p := f.partition()
 	end := p.plog.NextOffset() + log.Offset(len(values))
-	_, err := p.Produce(records(f.t, -1, -1, -1, values...), nil)
+	_, err := p.Produce(Sender{}, records(f.t, -1, -1, -1, values...), nil)
 	f.must(err)
 	for deadline := time.Now().Add(20 * time.Second); p.plog.NextOffset() < end && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)

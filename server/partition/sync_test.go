@@ -11,6 +11,7 @@ import (
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/metadata"
+	"balsa/server/node/peer/peertest"
 )
 
 // manyTopics returns an image of topics with the given number of partitions each. None of them is
@@ -35,7 +36,8 @@ func newIdleManager(tb testing.TB) *Manager {
 		tb.Fatal(err)
 	}
 	m, err := NewManager(ManagerConfig{
-		Node: 1, Dir: "data", FS: fs, Resolver: defaults(), Logger: slog.New(slog.DiscardHandler), Now: time.Now,
+		Peers: new(peertest.Network).Node(1),
+		Node:  1, Dir: "data", FS: fs, Resolver: defaults(), Logger: slog.New(slog.DiscardHandler), Now: time.Now,
 	})
 	if err != nil {
 		tb.Fatal(err)
@@ -55,11 +57,15 @@ func TestSyncLooksAtWhatChanged(t *testing.T) {
 	}{
 		{"the first image", nil, 1000},
 		{"a producer id block", metadata.ProducerIDsAllocated{Next: 1000}, 0},
-		{"a topic's config", metadata.ConfigChanged{Scope: metadata.ScopeTopic, Topic: metadata.TopicID{1, 0, 7},
-			Key: "retention.ms", Value: &value}, 10},
+		{"a topic's config", metadata.ConfigChanged{
+			Scope: metadata.ScopeTopic, Topic: metadata.TopicID{1, 0, 7},
+			Key: "retention.ms", Value: &value,
+		}, 10},
 		{"a topic less", metadata.TopicDeleted{ID: metadata.TopicID{1, 0, 8}}, 10},
-		{"a config of all brokers", metadata.ConfigChanged{Scope: metadata.ScopeBroker, Broker: raft.NoNode,
-			Key: "log.retention.ms", Value: &value}, 990},
+		{"a config of all brokers", metadata.ConfigChanged{
+			Scope: metadata.ScopeBroker, Broker: raft.NoNode,
+			Key: "log.retention.ms", Value: &value,
+		}, 990},
 	} {
 		if step.record != nil {
 			version++

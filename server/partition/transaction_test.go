@@ -41,7 +41,7 @@ func (f *fixture) send(b batch.Batch) (log.Offset, error) {
 		f.t.Fatal(err)
 	}
 	defer p.Release(b.Header(), v)
-	a, err := p.Produce(b, v)
+	a, err := p.Produce(Sender{}, b, v)
 	if err != nil {
 		return -1, err
 	}
@@ -136,7 +136,7 @@ func TestLastStableOffset(t *testing.T) {
 func TestTransactionRules(t *testing.T) {
 	f := newFixture(t, nil)
 	p := f.partition()
-	if _, err := p.Produce(transactional(t, 1, 0, 0, "x"), nil); !errors.Is(err, kerr.InvalidTxnState) {
+	if _, err := p.Produce(Sender{}, transactional(t, 1, 0, 0, "x"), nil); !errors.Is(err, kerr.InvalidTxnState) {
 		t.Errorf("a batch that was not verified: %v", err)
 	}
 	f.mustSend(transactional(t, 1, 0, 0, "a"))
@@ -146,7 +146,7 @@ func TestTransactionRules(t *testing.T) {
 	if _, err := f.produce(transactional(t, 1, 0, 1, "b")); err != nil {
 		t.Errorf("the next batch of the transaction: %v", err)
 	}
-	if _, err := p.Produce(transactional(t, 1, 1, 0, "x"), nil); !errors.Is(err, kerr.InvalidTxnState) {
+	if _, err := p.Produce(Sender{}, transactional(t, 1, 1, 0, "x"), nil); !errors.Is(err, kerr.InvalidTxnState) {
 		t.Errorf("a batch of a new epoch that was not verified: %v", err)
 	}
 	if _, err := f.mark(Marker{ProducerID: 1, ProducerEpoch: -1}); !errors.Is(err, kerr.InvalidProducerEpoch) {
@@ -156,7 +156,11 @@ func TestTransactionRules(t *testing.T) {
 	if _, err := f.send(transactional(t, 1, 0, 2, "zombie")); !errors.Is(err, kerr.InvalidProducerEpoch) {
 		t.Errorf("a batch of the epoch that the marker ended: %v", err)
 	}
-	if _, err := p.Produce(transactional(t, 1, 0, 2, "zombie"), nil); !errors.Is(err, kerr.InvalidProducerEpoch) {
+	if _, err := p.Produce(
+		Sender{}, transactional(t, 1, 0, 2, "zombie"), nil,
+	); !errors.Is(
+		err, kerr.InvalidProducerEpoch,
+	) {
 		t.Errorf("a batch that needed no verification before the marker: %v", err)
 	}
 	if _, err := f.send(transactional(t, 1, 1, 3, "gap")); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
@@ -187,7 +191,7 @@ func TestMarkerInFlightIsSharedAndOrdered(t *testing.T) {
 		t.Fatal(v, err)
 	}
 	// Nothing waits for a commit, so the checks have to count batches in flight.
-	first, err := p.Produce(b, v)
+	first, err := p.Produce(Sender{}, b, v)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +200,7 @@ func TestMarkerInFlightIsSharedAndOrdered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.Produce(transactional(t, 1, 0, 1, "late"), v); !errors.Is(err, kerr.InvalidProducerEpoch) {
+	if _, err := p.Produce(Sender{}, transactional(t, 1, 0, 1, "late"), v); !errors.Is(err, kerr.InvalidProducerEpoch) {
 		t.Errorf("a batch whose verification is older than the marker: %v", err)
 	}
 	p.Release(h, v)
@@ -227,7 +231,7 @@ func TestMarkerOfTheTransactionBefore(t *testing.T) {
 			t.Fatal(v, err)
 		}
 		f.mustMark(Marker{ProducerID: 1, ProducerEpoch: 1, Commit: true, TransactionVersion: version})
-		if _, err := p.Produce(b, v); !errors.Is(err, want) {
+		if _, err := p.Produce(Sender{}, b, v); !errors.Is(err, want) {
 			t.Errorf("transaction version %d: %v, want %v", version, err, want)
 		}
 		p.Release(h, v)
@@ -248,13 +252,13 @@ func TestVerificationKeepsTheOrder(t *testing.T) {
 	if err != nil || w != v {
 		t.Fatalf("%p and %p, %v: two verifications of one producer", v, w, err)
 	}
-	if _, err := p.Produce(second, w); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+	if _, err := p.Produce(Sender{}, second, w); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 		t.Errorf("the second batch, verified first: %v", err)
 	}
-	if _, err := p.Produce(first, v); err != nil {
+	if _, err := p.Produce(Sender{}, first, v); err != nil {
 		t.Error(err)
 	}
-	if _, err := p.Produce(second, w); err != nil {
+	if _, err := p.Produce(Sender{}, second, w); err != nil {
 		t.Errorf("the second batch after the first: %v", err)
 	}
 	p.Release(h1, v)
@@ -270,7 +274,7 @@ func TestVerificationKeepsTheOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Release(third.Header(), v)
-	if _, err := p.Produce(third, v); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+	if _, err := p.Produce(Sender{}, third, v); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 		t.Errorf("a transaction that does not begin at 0: %v", err)
 	}
 }
@@ -511,7 +515,7 @@ func TestRefusedProposalIsSettledFirst(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := records(t, 7, 0, 0, "v")
-	a, err := p.Produce(b, nil)
+	a, err := p.Produce(Sender{}, b, nil)
 	if err != nil || !a.Settled() {
 		t.Fatalf("%v, or the append is not settled: the memory of b could never be reused", err)
 	}

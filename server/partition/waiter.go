@@ -18,9 +18,6 @@ type Waiter struct {
 	minBytes  int64        // of NewWaiter
 	missing   atomic.Int64 // minBytes less the bytes that were committed meanwhile
 	use       flow.Use     // at each Reset
-
-	shareOnce sync.Once
-	share     *delivery.WaitingFetch // of the deprecated methods for share groups; set by shareOnce
 }
 
 // NewWaiter returns a Waiter whose channel C gets a value when the watched partitions together have

@@ -39,7 +39,15 @@ func TestWrongClockDatesNoRecord(t *testing.T) {
 		f.ahead.Store(int64(ahead))
 		_, _, offset := f.partition().Offsets()
 		f.put("key", "value")
-		if at, _ := f.partition().StoredAt(offset); at.Sub(f.clock()) != want {
+		stored, _, err := f.partition().read(offset, offset+1, 1, true, false)
+		f.must(err)
+		defer stored.Release()
+		header := make([]byte, batch.HeaderLen)
+		_, err = stored.Ranges[0].File.ReadAt(header, stored.Ranges[0].Pos)
+		f.must(err)
+		h, err := batch.ParseHeader(header)
+		f.must(err)
+		if at := time.UnixMilli(h.MaxTimestamp); at.Sub(f.clock()) != want {
 			t.Errorf("a clock that is %v ahead dates a batch %v later, want %v", ahead, at.Sub(f.clock()), want)
 		}
 	}

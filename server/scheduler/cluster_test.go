@@ -18,6 +18,7 @@ import (
 	"balsa/raft"
 	"balsa/server/config"
 	"balsa/server/metadata"
+	"balsa/server/node/peer/peertest"
 	"balsa/server/partition"
 	"balsa/server/queue/delivery"
 	"balsa/server/queue/share"
@@ -142,7 +143,8 @@ func (w *world) start(n *node) {
 	})
 	w.must(err)
 	manager, err := partition.NewManager(partition.ManagerConfig{
-		Node: n.id, Dir: ".", FS: n.disk, Syncer: raft.NewSyncer(4), Host: host, Resolver: resolver, Logger: logger, Now: w.clock,
+		Peers: new(peertest.Network).Node(1),
+		Node:  n.id, Dir: ".", FS: n.disk, Syncer: raft.NewSyncer(4), Host: host, Resolver: resolver, Logger: logger, Now: w.clock,
 		RetentionCheck: time.Second,
 	})
 	w.must(err)

@@ -33,9 +33,6 @@ func refusal(err error) *wire.Error {
 	if errors.Is(err, queue.ErrBusy) {
 		return wire.RequestThrottled.With("This node is at a limit: %v. Spread the workers over more nodes.", err)
 	}
-	if _, low := errors.AsType[*queue.LevelError](err); low {
-		return wire.InvalidParameterValue.With("The delay of the message is too long: %v.", err)
-	}
 	var code *kerr.Error
 	errors.As(err, &code)
 	if errors.Is(err, kafkaerr.AtLimit) || errors.Is(err, kafkaerr.QueueFull) {

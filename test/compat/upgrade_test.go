@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/protocol/client/operator"
-	"balsa/server/metadata"
 	"balsa/test/fixture"
 	"balsa/test/harness"
 	"balsa/test/internal/numbered"
@@ -49,7 +48,7 @@ func TestRollingUpgradeOfAnOldCluster(t *testing.T) {
 	u.Must(u.Client.ProduceSync(u.Within(timeout), &kgo.Record{Topic: "first", Value: []byte("kept")}).FirstErr())
 	replaceAll(u.Fixture, last.binary)
 	underLoad(u, func(restart func(node *harness.Node, binary string, held bool)) {
-		isOld := func(f operator.Feature) bool { return f.Name == metadata.FeatureQueue && f.Level == 6 }
+		isOld := func(f operator.Feature) bool { return f.Name == "queue.version" && f.Level == 6 }
 		if levels := u.levels(u.old); !slices.ContainsFunc(levels, isOld) {
 			t.Fatalf("the cluster has the levels %+v: the test proves nothing", levels)
 		}

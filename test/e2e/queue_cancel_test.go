@@ -4,14 +4,12 @@ package e2e
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -103,31 +101,4 @@ func TestCancelAfterALostAnswer(t *testing.T) {
 	must(t, err)
 	must(t, j.Send(within(t), "q", &kgo.Record{}).FirstErr())
 	j.wantCancel(queue.ID{Queue: "q"}, "[q] [] true <nil>")
-}
-
-func TestFarDelaysNeedTheirLevel(t *testing.T) {
-	var upgraded, raised atomic.Bool
-	j := startEdited(t, func(resp kmsg.Response) error {
-		switch r := resp.(type) {
-		case *kmsg.ApiVersionsResponse:
-			if !raised.Load() {
-				r.FinalizedFeatures = nil
-			}
-		case *kmsg.UpdateFeaturesResponse:
-			if raised.Store(upgraded.Load()); !raised.Load() {
-				r.ErrorCode = kerr.InvalidUpdateVersion.Code
-			}
-		}
-		return nil
-	})
-	ctx := within(t)
-	must(t, j.CheckDelay(ctx, queue.MaxDelay))
-	if _, ok := errors.AsType[*queue.LevelError](j.CheckDelay(ctx, queue.MaxDelay+1)); !ok {
-		t.Error("a cluster with an older broker takes a long delay")
-	}
-	upgraded.Store(true)
-	must(t, j.CheckDelay(ctx, queue.MaxFarDelay))
-	if err := j.CheckDelay(ctx, queue.MaxFarDelay+1); !errors.Is(err, queue.ErrTooFar) || !raised.Load() {
-		t.Errorf("beyond the limit: %v; raised: %v", err, raised.Load())
-	}
 }

@@ -210,7 +210,6 @@ func (p amqpPair) tryKafkaPort() {
 		{false, routing.Declare, &routing.Policy{Name: ours, Pattern: p.b, ApplyTo: "all"}},
 		{false, routing.Declare, &routing.Policy{Name: ours, Operator: true, ApplyTo: "all"}},
 		{false, routing.Delete, &routing.Policy{Name: theirs}},
-		{false, routing.Use, &routing.Queue{Name: theirs}},
 		{false, routing.Expire, &routing.Queue{Name: theirs}},
 		{may(remove), routing.Delete, &routing.Exchange{Name: theirs}},
 		{may(remove), routing.Delete, &routing.Queue{Name: theirs}},

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"balsa/protocol/queue"
-	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 )
 
@@ -13,9 +12,6 @@ func (c *Cluster) RoutingState(ctx context.Context, queues *queue.Queues) (s rou
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	if s.Topology, err = routing.Describe(ctx, c.Client.Request); err != nil {
-		return s, err
-	}
-	if s.HashesPrefixes, err = c.hasLevel(ctx, "queue.version", queueing.SourcesLevel); err != nil {
 		return s, err
 	}
 	topics, err := c.Topics(ctx)

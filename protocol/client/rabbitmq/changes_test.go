@@ -104,7 +104,7 @@ func TestRepeatedImportNamesWhatItAdds(t *testing.T) {
 		topology = topology.Apply(routing.Change{Entry: b, Removed: true})
 	}
 	before := routing.State{
-		Topology: topology, HashesPrefixes: true, Kind: func(string) routing.TopicKind { return routing.QueueTopic },
+		Topology: topology, Kind: func(string) routing.TopicKind { return routing.QueueTopic },
 	}
 	r := &Result{}
 	err = p.carryOut(t.Context(), &review{State: before}, simulation(before), r)

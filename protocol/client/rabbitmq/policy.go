@@ -84,13 +84,9 @@ func (p *Plan) storePolicies(
 			continue
 		}
 		stopped[policy.Name.VHost] = true
-		old := routing.LacksPolicies(reason)
-		if old {
-			reason.Text = "policies need release 0.5 on every node"
-		}
-		if !old && reason.Code != amqp.AccessRefused {
+		if reason.Code != amqp.AccessRefused {
 			r.fail(policy, reason)
-		} else if policy.Operator && !old {
+		} else if policy.Operator {
 			r.LeftOut = append(r.LeftOut, fmt.Sprintf("the operator policies of vhost '%s': %s",
 				policy.Name.VHost, reason.Text))
 		} else {
@@ -120,10 +116,7 @@ func (p *Plan) storeDefaults(ctx context.Context, before routing.State, decide d
 		case reason == nil && op.Verb == routing.Delete:
 			r.Changed = append(r.Changed, fmt.Sprintf("%s was quorum, and becomes classic", op.Entry))
 		case reason == nil:
-		case routing.LacksPolicies(reason) || reason.Code == amqp.AccessRefused:
-			if reason.Code != amqp.AccessRefused {
-				reason.Text = "it needs level 7 of queue.version"
-			}
+		case reason.Code == amqp.AccessRefused:
 			r.Notes = append(r.Notes, fmt.Sprintf("%s does not hold for later queues, so those without "+
 				"x-queue-type miss the policies for quorum queues: %s", op.Entry, reason.Text))
 		default:

@@ -58,3 +58,12 @@ func PartitionOf[K string | []byte](key K, partitions int) int32 {
 	h = (h ^ h>>13) * m
 	return int32((h^h>>15)&(1<<31-1)) % int32(partitions)
 }
+
+// Leaders has the facts of a topic that sending and acknowledging need.
+type Leaders struct {
+	ID      [16]byte
+	Nodes   []int32 // by partition
+	IsQueue bool
+	// Content and Keyless are those of Placement.
+	Content, Keyless bool
+}

@@ -6,6 +6,17 @@ import (
 	"strings"
 )
 
+// Listing says when DescribeConfigs lists a topic config that only balsa has. The row then defines that
+// config, with Default, Doc and the bounds.
+type Listing uint8
+
+// The listings.
+const (
+	DefinedElsewhere Listing = iota // in a table of package metadata
+	Always
+	IfSet
+)
+
 // Setting is a row of Settings. A name that the setting lacks is empty.
 type Setting struct {
 	Flag string // of `balsa queue create` and `alter`
@@ -13,9 +24,7 @@ type Setting struct {
 
 	Config  string
 	OfGroup bool // Config belongs to a group, not to the topic
-	// Level is the level of queue.version for a topic config that only balsa has. The row then defines
-	// that config, with Default, Doc and the bounds. Other configs are in the tables of package metadata.
-	Level   int16
+	Listing Listing
 	Default string
 	Doc     string
 

@@ -40,24 +40,24 @@ var Settings = []*Setting{
 	{Argument: ArgDeadLetterKey, ByPolicy: true, Types: anyQueue, Wins: ArgumentWins, Form: Name},
 	{
 		Flag: "delay", Help: "Delay of messages that ask for none", Config: "queue.delay.ms",
-		Level: 1, Default: "0", Form: Millis, Most: 12 * hourMs,
+		Listing: Always, Default: "0", Form: Millis, Most: 12 * hourMs,
 		Doc: "A queue's default delivery delay, in ms; at most 12 hours. " +
 			"The headers balsa.delay.ms and balsa.deliver.at override it.",
 	},
 	{
 		Flag: "deduplicate", Help: "Store a repeated id or content only once", Config: "queue.deduplication",
-		Level: 1, Default: "none", Form: Choice, Choices: []string{"none", "id", "content"},
+		Listing: Always, Default: "none", Form: Choice, Choices: []string{"none", "id", "content"},
 		Doc: "With id, a queue drops duplicates by the header balsa.deduplication.id. With content, by value if " +
 			"that is missing. Both exclude transactions.",
 	},
 	{
 		Flag: "window", Help: "How long deduplicate recognises duplicates", Config: "queue.deduplication.window.ms",
-		Level: 1, Default: "300000", Form: Millis, Least: 1, Most: 24 * hourMs,
+		Listing: Always, Default: "300000", Form: Millis, Least: 1, Most: 24 * hourMs,
 		Doc: "The deduplication window, in ms; at most one day. Acknowledged records and their ids stay that long.",
 	},
 	{
 		Flag: "unique", Help: "An id is taken until its message is done", Config: "queue.deduplication.until",
-		Level: 3, Default: "window", Form: Toggle, Choices: []string{"window", "done"},
+		Listing: IfSet, Default: "window", Form: Toggle, Choices: []string{"window", "done"},
 		Doc: "How long queue.deduplication recognises the duplicates of a record. " +
 			"window: for queue.deduplication.window.ms. " +
 			"done: until all share groups have acknowledged it or given it up, however long that takes.",
@@ -65,29 +65,29 @@ var Settings = []*Setting{
 	{
 		Flag: "max-messages", Help: "Messages that can wait in a partition", Config: ConfigMaxMessages,
 		Argument: "x-max-length", ByPolicy: true, Types: anyQueue,
-		Level: 5, Default: Unlimited, Form: Limit, Most: math.MaxInt64,
+		Listing: IfSet, Default: Unlimited, Form: Limit, Most: math.MaxInt64,
 		Doc: "Maximum waiting messages per partition and group; -1: no limit.",
 	},
 	{
 		Flag: "max-bytes", Help: "Bytes of their values", Config: ConfigMaxBytes,
 		Argument: "x-max-length-bytes", ByPolicy: true, Types: anyQueue,
-		Level: 5, Default: Unlimited, Form: Limit, Most: math.MaxInt64,
+		Listing: IfSet, Default: Unlimited, Form: Limit, Most: math.MaxInt64,
 		Doc: "Like queue.max.messages, for the bytes of their values.",
 	},
 	{
 		Flag: "overflow", Help: "drop-head, reject-publish, reject-publish-dlx", Config: ConfigOverflow,
 		Argument: "x-overflow", ByPolicy: true, Types: anyQueue, Wins: PolicyWinsInQuorum,
-		Level: 5, Default: DropHead, Form: Choice, Choices: []string{DropHead, RejectPublish, RejectPublishDLX},
+		Listing: IfSet, Default: DropHead, Form: Choice, Choices: []string{DropHead, RejectPublish, RejectPublishDLX},
 		Doc: "For a full queue: drop-head, reject-publish or reject-publish-dlx.",
 	},
 	{
 		Flag: "max-priority", Help: "Highest numeric priority", Config: ConfigMaxPriority,
-		Argument: "x-max-priority", Types: Classic, Level: 5, Default: "0", Form: Ranks, Most: math.MaxUint8,
+		Argument: "x-max-priority", Types: Classic, Listing: IfSet, Default: "0", Form: Ranks, Most: math.MaxUint8,
 		Doc: "Makes priorities strict, and numbers up to this one; at most 255.",
 	},
 	{
 		Flag: "role", Help: "Whether it holds dead letters of AMQP", Config: ConfigRole,
-		Level: SourcesLevel, Default: RoleAuto, Form: Choice, Choices: []string{RoleAuto, RoleDeadLetters, RoleWork},
+		Listing: IfSet, Default: RoleAuto, Form: Choice, Choices: []string{RoleAuto, RoleDeadLetters, RoleWork},
 		Doc: "Whether a queue behind a dead-letter exchange of AMQP counts as its dead-letter queue: " +
 			"auto, dead-letters or work.",
 	},

@@ -11,10 +11,6 @@ import (
 // Topic has the registry's log, in one partition. Only the registry writes to it, and nothing deletes from it.
 const Topic = "__balsa_schemas"
 
-// Feature is a feature that only balsa has. At level 1 all brokers protect Topic. The registry raises it
-// before its first change.
-const Feature = "registry.version"
-
 // Principal is the registry itself, which has all rights. No client can log in with a principal of this type.
 var Principal = acl.Principal{Type: "Broker", Name: "registry"}
 

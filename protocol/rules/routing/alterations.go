@@ -21,7 +21,7 @@ func (q *Queue) WithoutAlteration(s *queueing.Setting) *Queue {
 }
 
 // IsAlteredIn says whether the configs of the queue's topic or group have an alteration that the queue
-// does not store. Below queueing.SourcesLevel, an alteration only changes the config.
+// does not store. Stored metadata may have such.
 func (t Topology) IsAlteredIn(configs map[string]string, q *Queue, s *queueing.Setting) bool {
 	return s.ValueIn(configs) != t.ConfigValue(q, s)
 }
@@ -38,7 +38,7 @@ func (t Topology) Origin(configs map[string]string, q *Queue, s *queueing.Settin
 }
 
 // HasImportedTTL says whether the retention.ms in a topic's configs comes from the queue's policy.
-// Release 0.4 has stored an imported time to live so, and has set retention.bytes with it.
+// Stored metadata may have an imported time to live in that form, together with retention.bytes.
 func (q *Queue) HasImportedTTL(configs map[string]string) bool {
 	_, declared := q.Arguments.Get(ArgMessageTTL)
 	_, altered := q.Alteration(ttlSetting)

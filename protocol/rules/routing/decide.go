@@ -27,8 +27,7 @@ const (
 	// SetPolicy is Declare, and also replaces the field Policy of an existing exchange or queue. That
 	// holds until a stored policy applies.
 	SetPolicy
-	// Use restarts the time of x-expires, while a node of release 0.5 runs. Only brokers may send it.
-	Use
+	retiredVerb // its number is not used again
 	// Expire deletes a temporary queue, unless it was used or declared anew since the entry was read.
 	// Only brokers may send it.
 	Expire
@@ -37,13 +36,12 @@ const (
 	// Restore gives a topic that came from a backup the declaration that it had there. Its configs came
 	// with it, so they change only as far as the policies have.
 	Restore
-	// Leave is Delete for a consumer whose auto-delete queue may have other workers: see Queue.Spared. It
-	// needs queueing.SourcesLevel.
+	// Leave is Delete for a consumer whose auto-delete queue may have other workers: see Queue.Spared.
 	Leave
 )
 
 // Lose is Delete for a consumer whose client has not left, as when its node has failed. A durable auto-delete
-// queue stays. It shares its number with DeleteUnused, so a controller of release 0.5 takes it for Delete.
+// queue stays.
 const Lose = DeleteUnused
 
 // Operation is a request to change the topology.
@@ -77,8 +75,6 @@ type State struct {
 	Denied func(prefix string) []string
 	// Granted says whether an ACL allows something on a prefix. It may be nil.
 	Granted func(prefix string) bool
-	// HashesPrefixes says that all brokers know Name.Hashed.
-	HashesPrefixes bool
 	// Matching sums up the time that the operations of one request spend on patterns. It may be nil.
 	Matching *time.Duration
 	deleted  *Policy // the policy that the operation deletes, or nil
@@ -286,8 +282,6 @@ func (p *planner) queue(q *Queue) *amqp.Error {
 	switch p.Verb {
 	case Restore:
 		return p.restoreQueue(q, current)
-	case Use:
-		p.use(current)
 	case Expire:
 		unused := q.IsExclusive() || !p.InUse(topic)
 		same := current != nil && current.Used == q.Used && current.Spared == q.Spared
@@ -354,12 +348,6 @@ func (p *planner) revive(q *Queue) *Queue {
 		p.put(q)
 	}
 	return q
-}
-
-func (p *planner) use(q *Queue) {
-	if q.Expires() > 0 {
-		p.put(edited(q, func(q *Queue) { q.Used = p.Version }))
-	}
 }
 
 func (p *planner) removeQueue(topic string) {

@@ -93,7 +93,7 @@ func withSettings(entry Entry, settings amqp.Table, applied Applied) Entry {
 	return entry
 }
 
-// WithoutApplied returns an entry in the form that clients of release 0.4 can read.
+// WithoutApplied returns an entry without the names of the policies that apply to it.
 func WithoutApplied(entry Entry) Entry {
 	_, _, settings, _ := governed(entry)
 	return withSettings(entry, settings, Applied{})
@@ -176,20 +176,4 @@ func (p *planner) putNew(entry Entry) *amqp.Error {
 		p.putGoverned(next)
 	}
 	return err
-}
-
-// WithoutSources returns an entry without the parts that need queueing.SourcesLevel, or nil. Clients of
-// release 0.5 cannot read these.
-func WithoutSources(entry Entry) Entry {
-	n := nameOf(entry)
-	entry = withName(entry, Name{VHost: n.VHost, Name: n.Name})
-	switch e := entry.(type) {
-	case *QuorumDefault:
-		return nil
-	case *Queue:
-		if len(e.Altered) > 0 || e.Spared {
-			return edited(e, func(q *Queue) { q.Altered, q.Spared = nil, false })
-		}
-	}
-	return entry
 }

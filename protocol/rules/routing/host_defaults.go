@@ -36,8 +36,6 @@ func (p *planner) quorumDefault(d *QuorumDefault) *amqp.Error {
 		p.remove(d)
 	case p.Verb != Declare:
 		return failed("%s can only be set or deleted", d)
-	case !p.HashesPrefixes: // both came with this level, which an import must not raise
-		return amqp.Errorf(amqp.NotImplemented, "it needs `balsa cluster features --raise queue.version=7`")
 	case !p.Has(d):
 		p.put(d)
 	}

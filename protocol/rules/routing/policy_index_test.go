@@ -79,10 +79,6 @@ func TestDeletionMatchesOnlyWhatItUncovers(t *testing.T) {
 
 func TestDefaultQueueType(t *testing.T) {
 	w, host := newWorld(t), &QuorumDefault{Name: named("")}
-	if _, err := w.Decide(Operation{Entry: host}); err == nil {
-		t.Error("a cluster below the level has stored the default")
-	}
-	w.HashesPrefixes = true
 	early := &Queue{Name: named("early"), Durable: true}
 	p := edited(policy("p", "", 0, "max-length", 1), func(p *Policy) { p.ApplyTo = "quorum_queues" })
 	w.do(Declare, early, host, p)

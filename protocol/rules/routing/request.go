@@ -28,25 +28,8 @@ type Results []*amqp.Error
 // Entries are the entries that a user may see.
 type Entries []Entry
 
-// HasPolicies says whether a change needs brokers that know policies.
-func (c Change) HasPolicies() bool {
-	_, isPolicy := c.Entry.(*Policy)
-	_, _, _, applied := governed(c.Entry)
-	return isPolicy || !applied.IsZero()
-}
-
-// HasSources says whether a change needs queueing.SourcesLevel.
-func (c Change) HasSources() bool { return WithoutSources(c.Entry) != c.Entry }
-
-// LacksPolicies says whether the result of an operation on a policy comes from a release without them.
-// Such a broker cannot decode the request, as the first node or as the controller.
-func LacksPolicies(err *amqp.Error) bool {
-	return err.Code == amqp.NotImplemented || err.Code == amqp.SyntaxError ||
-		err.Code == amqp.InternalError && kafkaerr.Undecodable(err.Text)
-}
-
-// ErrUnsupported means that a broker does not know the tagged fields of the topology.
-var ErrUnsupported = errors.New("exchanges and bindings need a later release of balsa on every broker")
+// ErrUnsupported means that a broker does not know the tagged fields of the topology, as with Apache Kafka.
+var ErrUnsupported = errors.New("exchanges and bindings need brokers of balsa")
 
 // Fields implements wire.Message.
 func (o *Operations) Fields(f *wire.Fields) {
@@ -60,7 +43,7 @@ func (o *Operations) Fields(f *wire.Fields) {
 	}
 	for i := range *o {
 		op := &(*o)[i]
-		if wire.Byte(f, &op.Verb); op.Verb > Leave {
+		if wire.Byte(f, &op.Verb); op.Verb > Leave || op.Verb == retiredVerb {
 			f.Fail(fmt.Errorf("unknown verb %d", op.Verb))
 		}
 		EntryFields(f, &op.Entry)
@@ -89,7 +72,7 @@ func (e *Entries) Fields(f *wire.Fields) {
 func (op Operation) ForBrokers() bool {
 	q, isQueue := op.Entry.(*Queue)
 	_, isConsumer := op.Entry.(*Consumer)
-	return op.Verb == Use || op.Verb == Expire || op.Verb == Leave || isConsumer || op.Connection != Holder{} ||
+	return op.Verb == Expire || op.Verb == Leave || isConsumer || op.Connection != Holder{} ||
 		isQueue && q.IsExclusive() && op.Verb != Adopt
 }
 
@@ -140,18 +123,18 @@ func Failure(err error) *amqp.Error {
 	return amqp.Errorf(amqp.InternalError, "%v", err)
 }
 
-// WithSources is the value of tagged.Topology with which a client asks for the entries of
-// queueing.SourcesLevel too.
-const WithSources = 2
+// topologyVersion begins the value of tagged.Topology. A broker of the last release leaves out some entries
+// without it.
+const topologyVersion = 2
 
 // Describe returns the part of a cluster's topology that the user may see.
 func Describe(ctx context.Context, send Send) (Topology, error) { return DescribeQueues(ctx, send) }
 
-// DescribeQueues is Describe for the entries of Topology.About. An earlier release returns all entries.
-// The topics follow WithSources in the request, separated by spaces.
+// DescribeQueues is Describe for the entries of Topology.About. The topics follow topologyVersion
+// in the request, separated by spaces.
 func DescribeQueues(ctx context.Context, send Send, topics ...string) (t Topology, _ error) {
 	var entries Entries
-	question := append([]byte{WithSources}, strings.Join(topics, " ")...)
+	question := append([]byte{topologyVersion}, strings.Join(topics, " ")...)
 	if err := describeCluster(ctx, send, tagged.Topology, question, &entries); err != nil {
 		return t, err
 	}

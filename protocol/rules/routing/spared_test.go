@@ -28,9 +28,6 @@ func TestSparedQueue(t *testing.T) {
 		if err := wire.Decode(wire.Append(nil, w.Queue("q")), read); err != nil || !read.Spared {
 			t.Fatalf("got %+v, %v", read, err)
 		}
-		if WithoutSources(read).(*Queue).Spared {
-			t.Error("release 0.5 gets the flag")
-		}
 		c.then(w)
 		if w.do(Expire, read); w.Queue("q") != nil != c.stays {
 			t.Errorf("after %s: got %+v", name, w.Queue("q"))

@@ -15,7 +15,6 @@ func queueIn(vhost, name string) *Queue {
 
 func TestPrefixCoversOnlyItsVHost(t *testing.T) {
 	w := newWorld(t)
-	w.HashesPrefixes = true
 	r := rand.New(rand.NewPCG(1, 2))
 	random := func() string {
 		return pick(r, 4, "", "a", "-", "--", "_", "/", ".", "ж", "я", strings.Repeat("a", 113))
@@ -48,9 +47,12 @@ func TestPrefixCoversOnlyItsVHost(t *testing.T) {
 
 func TestStoredVHostKeepsItsPrefix(t *testing.T) {
 	w := newWorld(t)
-	w.do(Declare, queueIn("shop", "a"), queueIn("shop--eu", "a"), queueIn("склад", "a"), queueIn("касса", "a"),
-		queueIn("/", "shop--x"))
-	w.HashesPrefixes = true
+	for _, stored := range []*Queue{
+		queueIn("shop", "a"), queueIn("shop--eu", "a"), queueIn("склад", "a"), queueIn("касса", "a"),
+	} {
+		w.Topology = w.Apply(Change{Entry: stored}) // without a hash
+	}
+	w.do(Declare, queueIn("/", "shop--x"))
 	w.do(Declare, queueIn("склад", "b"), queueIn("товар", "b"), queueIn("/shop", "b"))
 	var topics []string
 	for q := range w.Queues() {
@@ -80,7 +82,7 @@ func TestStoredVHostKeepsItsPrefix(t *testing.T) {
 
 func TestQueueWithoutDeclarationKeepsItsTopic(t *testing.T) {
 	stored := Name{VHost: "склад", Name: "jobs"}
-	s := State{HashesPrefixes: true, Kind: func(topic string) TopicKind {
+	s := State{Kind: func(topic string) TopicKind {
 		if topic == stored.Topic() {
 			return QueueTopic
 		}

@@ -45,12 +45,6 @@ type Definition struct {
 	SkipOverlap bool `json:"skip_overlap,omitempty"`
 }
 
-// Extended says whether the first release with schedules would refuse or misread the definition.
-func (d *Definition) Extended() bool {
-	_, rewritten := rewrite(d.Cron)
-	return d.SkipOverlap || rewritten || d.Timezone != "UTC" && strings.EqualFold(d.Timezone, "UTC")
-}
-
 // Stored is the value of a schedule's config. The controller sets Created, Since and Partition, and
 // ignores them in requests.
 type Stored struct {

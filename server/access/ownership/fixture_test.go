@@ -27,8 +27,7 @@ type fixture struct {
 	t       *testing.T
 	image   *metadata.Image
 	decider *metadata.Decider
-	old     *metadata.OldBroker // a broker of an earlier release; nil: none
-	held    map[hold]bool      // the value says that it is a share group
+	held    map[hold]bool // the value says that it is a share group
 	now     time.Time
 	writes  int // requests to the controller
 }
@@ -71,7 +70,7 @@ func (f *fixture) apply(records ...metadata.Record) {
 
 func (f *fixture) control(_ context.Context, _ acl.Principal, req kmsg.Request) (kmsg.Response, error) {
 	f.writes++
-	d, err := f.decider.DecideFor(f.image, req, acl.Anonymous, f.old)
+	d, err := f.decider.Decide(f.image, acl.Anonymous, req)
 	if len(d.Records) > 0 {
 		f.apply(d.Records...)
 	}
@@ -166,7 +165,6 @@ func (f *fixture) alter(user string, c GroupChange) string {
 	if refused != nil {
 		return outcome(refused)
 	}
-	f.Enable(f.t.Context())
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: c.Group}
 	for name, value := range c.Set {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})

@@ -38,7 +38,7 @@ func (g *Registry) Hold(ctx context.Context, by owner.Owner, use Use, group stri
 			return err
 		}
 	}
-	if len(edit.Begin)+len(edit.Take) == 0 || !g.Enable(ctx) {
+	if len(edit.Begin)+len(edit.Take) == 0 {
 		return nil
 	}
 	return g.store(ctx, edit.By.User, map[string]*owner.Edit{group: edit})

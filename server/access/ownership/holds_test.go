@@ -91,7 +91,6 @@ func TestHoldsOutlastTheirFounder(t *testing.T) {
 func TestOwnersAreStoredOnce(t *testing.T) {
 	f := newFixture(t, "pay")
 	f.createTopic("log", nil)
-	f.Enable(t.Context())
 	f.writes = 0
 	f.use("a", Commit, "c", "log")
 	f.want("writes for a commit in a stream", f.writes, 0)
@@ -159,26 +158,4 @@ func TestNewHoldHasANewOwner(t *testing.T) {
 	f.use("a", Reset, "g", "pay")
 	f.revoke("a", "pay", read)
 	f.want("verdict", f.verdict("g", "pay"), "dormant")
-}
-
-func TestWhileAnOldBrokerRuns(t *testing.T) {
-	f := newFixture(t, "pay", "pay.dead")
-	f.apply(metadata.FeatureSet{Name: metadata.FeatureSecurity, Level: 1})
-	f.old = &metadata.OldBroker{ID: 2, Feature: metadata.FeatureSecurity, Reason: "only supports versions 0-1"}
-	f.allow("a", "pay", read)
-	f.allow("a", "pay.dead", write)
-	f.want("subscribe", f.use("a", Subscribe, "pay", "pay"), "ok")
-	f.want("route", f.route("a", "pay", "pay.dead"), "ok")
-	f.want("a route without the right", f.route("a", "pay", "other"), "needs WRITE other")
-	f.want("owners", len(f.image.Owners), 0)
-	f.want("requests to the controller", f.writes, 2)
-
-	f.old, f.now = nil, f.now.Add(raisePause)
-	f.want("owners are kept after the upgrade", f.Enable(t.Context()), true)
-	f.revoke("a", "pay", read)
-	f.want("dead letters without an owner", f.verdict("pay", "pay"), "ok")
-	f.want("problems", f.problems(), "[missing pay/pay]")
-	f.want("a stranger adopts", f.alter("a", GroupChange{Group: "pay", Adopt: "pay"}), "needs READ pay")
-	f.want("an administrator adopts", f.alter("admin", GroupChange{Group: "pay", Adopt: "pay"}), "ok")
-	f.want("problems then", f.problems(), "[]")
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol/acl"
-	"balsa/protocol/parts"
 	"balsa/server/metadata"
 	"balsa/server/metadata/owner"
 )
@@ -52,9 +51,6 @@ type Registry struct {
 	mu      sync.Mutex
 	waiting map[worker]struct{} // in workers, or being stored; guarded by mu
 	unused  map[hold]uint64     // the version at which the last sweep found them unused; guarded by mu
-
-	raising sync.Mutex // serialises the attempts to raise security.version; guards raiseAt
-	raiseAt time.Time  // the earliest time of the next attempt
 }
 
 // hold identifies the hold of a group on a topic.
@@ -63,8 +59,6 @@ type hold struct{ group, topic string }
 const (
 	// storeTimeout bounds a request to the controller. A client waits for most of them.
 	storeTimeout = 4 * time.Second
-	// raisePause is the time between two attempts to raise security.version.
-	raisePause = 5 * time.Second
 )
 
 // New returns a Registry. Start Run as well.
@@ -107,26 +101,6 @@ func (m Member) MayKeep(topic string) bool {
 	return m.registry.Rule().accessLevel(m.user, topic) != noAccess
 }
 
-// Enable raises security.version so that the metadata keeps owners, and reports whether it does.
-// That fails until all brokers run a release that knows owners.
-func (g *Registry) Enable(ctx context.Context) bool {
-	enabled := func() bool { return g.config.Image().Feature(metadata.FeatureSecurity) >= metadata.OwnersLevel }
-	if enabled() {
-		return true
-	}
-	g.raising.Lock()
-	defer g.raising.Unlock()
-	if enabled() || g.config.Now().Before(g.raiseAt) {
-		return enabled()
-	}
-	req := parts.RaiseFeature(metadata.FeatureSecurity, metadata.OwnersLevel)
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	_, _ = g.config.Control(ctx, acl.Anonymous, req) // the controller logs which broker is in the way
-	g.raiseAt = g.config.Now().Add(raisePause)
-	return enabled()
-}
-
 // store has the controller apply edits, by group.
 func (g *Registry) store(ctx context.Context, by acl.Principal, edits map[string]*owner.Edit) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -163,9 +137,7 @@ func (g *Registry) Run(ctx context.Context) {
 		case w := <-g.workers:
 			err = g.storeWorker(ctx, w)
 		case <-sweeps.C:
-			if g.Enable(ctx) {
-				err = g.sweep(ctx)
-			}
+			err = g.sweep(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
 			g.config.Logger.Warn("cannot update the owners of groups, trying again later", "err", err)

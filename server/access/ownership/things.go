@@ -28,7 +28,6 @@ func (r *Rule) Things(q owned.Query, by owner.Owner, rights routing.Rights) (fou
 	for t := range things {
 		if q.Matches(&t) && (rights.MayCluster(kmsg.ACLOperationAlter) || isVisible(&t, rights)) {
 			t.Refusal = r.refuseAdoption(&t, by, rights)
-			t.Entry = routing.WithoutSources(routing.WithoutApplied(t.Entry))
 			found = append(found, t)
 		}
 	}

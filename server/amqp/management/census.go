@@ -31,7 +31,6 @@ type connection struct {
 // question asks a node for its state.
 type question struct {
 	connections bool
-	topics      []string // see report05
 }
 
 // report answers a question.
@@ -40,7 +39,6 @@ type report struct {
 
 	trusts      bool // it tells its connections
 	connections []connection
-	report05
 }
 
 // census has the answers of some nodes.
@@ -58,7 +56,7 @@ func (r *request) allNodes() (nodes []raft.NodeID) {
 
 // takeCensus asks this node and some others at once, so a node that hangs costs one timeout.
 func (r *request) takeCensus(nodes []raft.NodeID, connections bool) *census {
-	q := question{connections: connections, topics: []string{wantsExtended}}
+	q := question{connections: connections}
 	own, _ := r.serveCensus(r.ctx, r.Peers.Node(), q)
 	c := &census{reports: map[raft.NodeID]report{r.Peers.Node(): own}}
 	peer.CallEach(r.ctx, r.Peers, nodes, censusService, q, func(node raft.NodeID, answer report, err error) {
@@ -86,7 +84,7 @@ func (r *request) knowsConnections(c *census) bool {
 const maxClientText = 256
 
 func (a *API) serveCensus(_ context.Context, from raft.NodeID, q question) (report, error) {
-	r := report{Node: a.Node(), trusts: a.Trusted || from == a.Peers.Node(), report05: a.answer05(q)}
+	r := report{Node: a.Node(), trusts: a.Trusted || from == a.Peers.Node()}
 	if q.connections && r.trusts {
 		cut := func(text string) string { return text[:min(len(text), maxClientText)] }
 		for _, c := range a.Connections() {
@@ -105,7 +103,7 @@ const censusService peer.Service[question, report] = peer.Census
 // Fields implements wire.Message.
 func (q *question) Fields(f *wire.Fields) {
 	f.Version(1)
-	wire.List(f, &q.topics, 1, f.Str)
+	f.Strings(&[]string{""}) // without this, a node of the last release leaves out the last fields of its report
 	f.Bool(&q.connections)
 }
 
@@ -117,7 +115,7 @@ func (r *report) Fields(f *wire.Fields) {
 	wire.Int(f, &r.DiskFree)
 	wire.Int(f, &r.UptimeMillis)
 	wire.Int(f, &r.AMQPPort)
-	depthFields(f, &r.depths)
+	f.Version(0) // a node of the last release expects an empty list here
 	f.Bool(&r.trusts)
 	wire.List(f, &r.connections, 8, func(c *connection) {
 		for _, text := range []*string{&c.user, &c.address, &c.vhost, &c.name, &c.product} {
@@ -131,9 +129,6 @@ func (r *report) Fields(f *wire.Fields) {
 			f.Str(&c.Topic)
 		})
 	})
-	if f.Nothing(!r.extended) {
-		return
-	}
 	wire.Int(f, &r.Memory)
 	for _, c := range r.connections {
 		for i := range c.consumers {

@@ -64,7 +64,6 @@ func (r *request) describeConsumer(
 	}
 	sole := r.soleConsumer(c.Topic)
 	switch isSole := isEntryOf(sole, c, node); {
-	case isOf05(c):
 	case !r.state.Queue(c.Topic).SingleActive():
 		row["active"], row["activity_status"], row["exclusive"] = true, "up", isSole
 	case isSole:

@@ -90,7 +90,7 @@ func (r *request) measure(queues []*queue, wantsTraffic bool) (traffic amqp.Traf
 	states := r.States.Ask(r.ctx, r.image, queuestate.Options{Rights: r.rights}, topics...)
 	asking.Wait()
 	for i, q := range queues {
-		if q.Queue, q.counted = states[i], states[i].Known && !states[i].OnlyLength; q.stream {
+		if q.Queue, q.counted = states[i], states[i].Known; q.stream {
 			q.Counts, q.counted = traffic.Streams[q.topic.ID], len(traffic.Silent) == 0
 		}
 	}
@@ -209,7 +209,7 @@ func (r *request) describeQueue(q *queue) object {
 	if q.Known {
 		addLength(row, q.Ready, q.InFlight)
 	}
-	if q.Known && !q.OnlyLength {
+	if q.Known {
 		addCount(stats, "publish", q.Published)
 	}
 	if q.counted {

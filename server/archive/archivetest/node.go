@@ -22,6 +22,7 @@ import (
 	"balsa/server/archive/health"
 	"balsa/server/config"
 	"balsa/server/metadata"
+	"balsa/server/node/peer/peertest"
 	"balsa/server/partition"
 	"balsa/server/partition/replica"
 	"balsa/server/platform/store/storetest"
@@ -79,7 +80,8 @@ func (n *Node) start() {
 	n.cache, err = cache.New(cache.Config{Store: n.Store, FS: n.fs, Dir: "cache", Bytes: 4 << 20, Health: n.Health})
 	n.Must(err)
 	n.manager, err = partition.NewManager(partition.ManagerConfig{
-		Node: 1, Dir: "data", FS: n.fs, Syncer: raft.NewSyncer(4), Host: n.host,
+		Peers: new(peertest.Network).Node(1),
+		Node:  1, Dir: "data", FS: n.fs, Syncer: raft.NewSyncer(4), Host: n.host,
 		Resolver: metadata.NewResolver(&settings), Logger: logger, Now: time.Now, RetentionCheck: time.Millisecond,
 		Archive: n.cache,
 	})
@@ -218,7 +220,7 @@ func (n *Node) Produce(producer, timestamp int64, values ...string) {
 		n.Must(err)
 		defer p.Release(b.Header(), verified)
 	}
-	appended, err := p.Produce(b, verified)
+	appended, err := p.Produce(partition.Sender{}, b, verified)
 	n.Must(err)
 	_, err = appended.Wait(n.T.Context())
 	n.Must(err)

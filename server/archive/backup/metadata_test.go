@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/wire"
+	"balsa/protocol/acl"
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
 	"balsa/server/config"
@@ -79,7 +80,7 @@ func (f *fixture) amqp(ops ...routing.Operation) {
 	random := rand.New(rand.NewPCG(f.Image.Version, 1))
 	d := metadata.NewDecider(&settings, func(raft.NodeID) bool { return true }, random)
 	results, err := routing.Do(f.T.Context(), func(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-		decision, err := d.Decide(f.Image, req)
+		decision, err := d.Decide(f.Image, acl.Anonymous, req)
 		f.apply(decision.Records...)
 		return decision.Response, err
 	}, ops...)

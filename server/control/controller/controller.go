@@ -38,8 +38,6 @@ const (
 	// conflictInterval is the pause before this broker registers again after another process has
 	// taken its id.
 	conflictInterval = 10 * time.Second
-	// endpointsInterval is the pause between two attempts to register all listeners.
-	endpointsInterval = time.Minute
 )
 
 // Options are the settings of a Controller and its access to the rest of the broker. Only Confirm
@@ -57,9 +55,7 @@ type Options struct {
 	// Confirm is ConfirmLeadership of the metadata group. Without it, a leader that is cut off may
 	// answer a request that changes nothing in its old image.
 	Confirm func(ctx context.Context, epoch log.Epoch) error
-	// Call is peer.Peers.CallEncoded or raft.Host.Call. On every node, Serve must be registered under
-	// the number Service, ServeFeatures under FeaturesService, and ServeProcess under ProcessService.
-	Call func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error)
+	Peers   *peer.Peers
 	// ClockAgreed allows the removal of expired tokens. It may be nil.
 	ClockAgreed timers.Agreement
 	// Nonce returns random numbers. It must be safe for concurrent use.
@@ -71,7 +67,6 @@ type Options struct {
 // Controller is this node's part of the controller. All methods are safe for concurrent use.
 type Controller struct {
 	Options
-	peers     *peer.Peers   // over Options.Call
 	upgraded  chan struct{} // see Upgraded
 	upgrading sync.Once     // closes upgraded
 	deciding  chan struct{} // a semaphore: one decision at a time is made and replicated
@@ -79,16 +74,17 @@ type Controller struct {
 	users throttle.Gates[acl.Principal] // see awaitOwn
 }
 
-// New returns a Controller. Run must be started, too: it registers this node and sets up a new
-// cluster.
+// New returns a Controller that answers the other nodes. Run must be started, too: it registers this
+// node and sets up a new cluster.
 func New(o Options) *Controller {
 	if o.Timeout == 0 {
 		o.Timeout = defaultTimeout
 	}
-	return &Controller{
-		Options: o, peers: peer.New(peer.CallFunc(o.Call), o.Logger),
-		deciding: make(chan struct{}, 1), upgraded: make(chan struct{}),
-	}
+	c := &Controller{Options: o, deciding: make(chan struct{}, 1), upgraded: make(chan struct{})}
+	peer.Handle(o.Peers, forwardService, c.serve)
+	peer.Handle(o.Peers, featuresService, serveFeatures)
+	peer.Handle(o.Peers, processService, c.serveProcess)
+	return c
 }
 
 // FromGroup returns Options.Propose for a Raft group.
@@ -134,18 +130,13 @@ type inquiry struct {
 }
 
 // Do answers a controller request (see metadata.Served), here or on the leader. It returns when this
-// node's image has the change.
+// node's image has the change. The principal matters for delegation tokens, and principals are served
+// round-robin. The node's own requests are acl.Anonymous.
 //
 // The error is ctx's or wraps a *kerr.Error: NotController if no leader got the request in time,
 // RequestTimedOut if the outcome is unknown, or PolicyViolation if the whole request is refused
 // (see metadata.Decider.Decide).
-func (c *Controller) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return c.DoFor(ctx, acl.Anonymous, req)
-}
-
-// DoFor is Do for a client that has authenticated. That matters for delegation tokens, and users
-// are served round-robin.
-func (c *Controller) DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
+func (c *Controller) Do(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
 	if !metadata.Served(req.Key()) {
 		return nil, fmt.Errorf("%w: %s", metadata.ErrNotServed, kmsg.NameForKey(req.Key()))
 	}

@@ -14,13 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/raft"
 	"balsa/server/metadata"
 )
 
 // create creates a topic through node id, and returns the topic's error code.
 func (f *fakeCluster) create(ctx context.Context, id raft.NodeID, name string) (int16, error) {
-	resp, err := f.node(id).Do(ctx, createTopic(name))
+	resp, err := f.node(id).Do(ctx, acl.Anonymous, createTopic(name))
 	if err != nil {
 		return -1, err
 	}
@@ -89,7 +90,13 @@ func TestDoOnEveryNode(t *testing.T) {
 		if code, err := f.create(t.Context(), 3, "forwarded"); code != kerr.TopicAlreadyExists.Code || err != nil {
 			t.Errorf("again: code %d, %v", code, err)
 		}
-		if _, err := f.node(2).Do(t.Context(), kmsg.NewPtrMetadataRequest()); !errors.Is(err, metadata.ErrNotServed) {
+		if _, err := f.node(
+			2,
+		).Do(
+			t.Context(), acl.Anonymous, kmsg.NewPtrMetadataRequest(),
+		); !errors.Is(
+			err, metadata.ErrNotServed,
+		) {
 			t.Errorf("Metadata: %v", err)
 		}
 	})
@@ -278,7 +285,7 @@ func TestOutdatedDecisionIsMadeAgain(t *testing.T) {
 			return nil, true
 		}
 		req := kmsg.NewPtrAllocateProducerIDsRequest()
-		resp, err := f.node(1).Do(t.Context(), req)
+		resp, err := f.node(1).Do(t.Context(), acl.Anonymous, req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -338,7 +345,11 @@ func TestProducerIDsAreUnique(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range 60 {
 			wg.Go(func() {
-				resp, err := f.node(raft.NodeID(1+i%3)).Do(t.Context(), kmsg.NewPtrAllocateProducerIDsRequest())
+				resp, err := f.node(
+					raft.NodeID(1+i%3),
+				).Do(
+					t.Context(), acl.Anonymous, kmsg.NewPtrAllocateProducerIDsRequest(),
+				)
 				if err != nil {
 					return
 				}
@@ -393,7 +404,7 @@ func TestRemovedBrokerStaysAway(t *testing.T) {
 		synctest.Wait()
 		req := kmsg.NewPtrUnregisterBrokerRequest()
 		req.BrokerID = 3
-		resp, err := f.node(2).Do(t.Context(), req)
+		resp, err := f.node(2).Do(t.Context(), acl.Anonymous, req)
 		if err != nil || resp.(*kmsg.UnregisterBrokerResponse).ErrorCode != 0 {
 			t.Fatalf("%+v, %v", resp, err)
 		}
@@ -451,7 +462,7 @@ func TestRefusedAsAWhole(t *testing.T) {
 		}
 		for id := raft.NodeID(1); id <= 2; id++ {
 			start := time.Now()
-			if _, err := f.node(id).Do(t.Context(), huge); !errors.Is(err, kerr.PolicyViolation) {
+			if _, err := f.node(id).Do(t.Context(), acl.Anonymous, huge); !errors.Is(err, kerr.PolicyViolation) {
 				t.Errorf("node %d: %v", id, err)
 			}
 			if time.Since(start) != 0 {

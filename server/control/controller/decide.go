@@ -7,9 +7,31 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/log"
 	"balsa/raft"
 	"balsa/server/metadata"
 )
+
+// answer decides a request on the leader.
+func (c *Controller) answer(ctx context.Context, epoch log.Epoch, req inquiry) (answer, error) {
+	leave, err := c.awaitOwn(ctx, req)
+	if err != nil {
+		return answer{}, err
+	}
+	a, err := c.decide(ctx, req.identity, func(img *metadata.Image) (metadata.Decision, error) {
+		d, err := c.Decider.Decide(img, req.by, req.Request)
+		if err != nil {
+			return d, &refused{err}
+		}
+		return c.once(img, req, d)
+	})
+	leave()
+	if err == nil && !a.written && c.Confirm != nil {
+		// A successor may have changed the image, so that the request has work to do after all.
+		err = c.Confirm(ctx, epoch)
+	}
+	return a, err
+}
 
 // awaitOwn returns when no other request of the same user waits for Controller.deciding or holds
 // it. So a request waits for at most one of each other user. Call leave when it is decided. The

@@ -32,6 +32,7 @@ type fakeCluster struct {
 	held      map[raft.NodeID]bool
 	hung      map[raft.NodeID]bool // calls to these nodes get no answer
 	old       map[raft.NodeID]bool // these nodes support only fewFeatures
+	services  map[raft.NodeID]map[uint8]raft.Service
 	proposals int
 	// onPropose decides about a proposal, if it is set. It returns the result of Propose and
 	// whether the entry is committed. It is called without the lock.
@@ -57,6 +58,10 @@ func (f *fakeCluster) newNode(id raft.NodeID, incarnation byte, n int) *Controll
 	var nonce sync.Mutex
 	nonces := rand.New(rand.NewPCG(uint64(incarnation), uint64(id)))
 	machine := metadata.NewMachine()
+	if f.services == nil {
+		f.services = map[raft.NodeID]map[uint8]raft.Service{}
+	}
+	f.services[id] = map[uint8]raft.Service{}
 	return New(Options{
 		Broker: metadata.Broker{
 			ID: id, Incarnation: [16]byte{incarnation}, Host: "host", Port: 9092, PeerAddress: c.PeerAddress(),
@@ -65,7 +70,7 @@ func (f *fakeCluster) newNode(id raft.NodeID, incarnation byte, n int) *Controll
 		Cluster: func() string { return machine.Image().ClusterID },
 		Decider: metadata.NewDecider(&c, func(raft.NodeID) bool { return true }, random),
 		Propose: func(_ context.Context, payload []byte) error { return f.propose(id, payload) },
-		Call:    f.call,
+		Peers:   peer.New(fakeLinks{f, id, f.call}, slog.New(slog.DiscardHandler)),
 		Nonce: func() uint64 {
 			nonce.Lock()
 			defer nonce.Unlock()
@@ -140,28 +145,39 @@ var fewFeatures = featureList{
 	{Name: metadata.FeatureTransaction, Max: 2},
 }
 
+// fakeLinks is the peer.Transport of a node.
+type fakeLinks struct {
+	cluster *fakeCluster
+	node    raft.NodeID
+	call    func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error)
+}
+
+func (l fakeLinks) Node() raft.NodeID { return l.node }
+
+func (l fakeLinks) Handle(service uint8, f raft.Service) {
+	l.cluster.mu.Lock()
+	defer l.cluster.mu.Unlock()
+	l.cluster.services[l.node][service] = f
+}
+
+func (l fakeLinks) Call(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
+	return l.call(ctx, to, service, payload)
+}
+
 func (f *fakeCluster) call(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
-	if service != Service && service != FeaturesService && service != peer.Process {
-		return nil, fmt.Errorf("service %d", service)
-	}
 	f.mu.Lock()
-	hung, old := f.hung[to], f.old[to]
+	hung, old, serve := f.hung[to], f.old[to], f.services[to][service]
 	f.mu.Unlock()
-	if hung {
+	switch {
+	case hung:
 		<-ctx.Done()
 		return nil, ctx.Err()
-	}
-	switch {
-	case service == Service:
-		return f.node(to).Serve(ctx, 0, payload)
-	case service == peer.Process && old:
+	case old && service == peer.Process:
 		return nil, peer.ErrNoService
-	case service == peer.Process:
-		return peer.Encoded(ProcessService, f.node(to).ServeProcess)(ctx, 0, payload)
-	case old:
+	case old && service == peer.Features:
 		return peer.Encode(&fewFeatures), nil
 	}
-	return ServeFeatures(ctx, 0, payload)
+	return serve(ctx, 0, payload)
 }
 
 // run starts Run on all nodes. stop ends it.

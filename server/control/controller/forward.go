@@ -19,9 +19,6 @@ import (
 	"balsa/server/node/peer"
 )
 
-// Service is the number under which Serve must be registered with raft.Host.Handle.
-const Service uint8 = peer.Controller
-
 const forwardService peer.Service[forwarded, forwardedAnswer] = peer.Controller
 
 // forwarded is a request that a broker sends to the leader.
@@ -125,7 +122,7 @@ func (c *Controller) forward(ctx context.Context, leader raft.NodeID, changed <-
 	if deadline, ok := ctx.Deadline(); ok {
 		left = max(time.Until(deadline), 0)
 	}
-	a, err := peer.Call(ctx, c.peers, leader, forwardService, forwarded{uint32(left.Milliseconds()), req})
+	a, err := peer.Call(ctx, c.Peers, leader, forwardService, forwarded{uint32(left.Milliseconds()), req})
 	if err != nil {
 		return answer{}, fmt.Errorf("%w: %w", errForwarded, err)
 	}
@@ -150,12 +147,8 @@ func (a *forwardedAnswer) decode(req kmsg.Request) (answer, error) {
 	return answer{}, fmt.Errorf("%w: the leader lost its leadership meanwhile", errForwarded)
 }
 
-// Serve answers a request that another node forwarded, as a handler for raft.Host.Handle. It never
-// forwards the request again. If this node does not lead, the sender has to look for the leader.
-func (c *Controller) Serve(ctx context.Context, from raft.NodeID, payload []byte) ([]byte, error) {
-	return peer.Encoded(forwardService, c.serve)(ctx, from, payload)
-}
-
+// serve answers a request that another node forwarded. It never forwards the request again. If this node
+// does not lead, the sender has to look for the leader.
 func (c *Controller) serve(ctx context.Context, _ raft.NodeID, r forwarded) (forwardedAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(r.left)*time.Millisecond, c.Timeout))
 	defer cancel()

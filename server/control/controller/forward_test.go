@@ -89,7 +89,7 @@ func TestServeRefuses(t *testing.T) {
 		"truncated body":  func(b []byte) []byte { return b[:len(b)-3] },
 		"4 billion tags":  func(b []byte) []byte { return append(b[:len(b)-1], 0xff, 0xff, 0xff, 0xff, 0x0f) },
 	} {
-		if _, err := new(Controller).Serve(t.Context(), 2, change(bytes.Clone(good))); !errors.Is(err, peer.ErrMalformed) {
+		if err := peer.Decode(change(bytes.Clone(good)), new(forwarded)); !errors.Is(err, peer.ErrMalformed) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

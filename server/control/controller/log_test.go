@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"balsa/protocol/acl"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -20,7 +22,7 @@ func TestControllerLogsItsElectionAndDeletedTopics(t *testing.T) {
 		synctest.Wait()
 		req := kmsg.NewPtrDeleteTopicsRequest()
 		req.Version, req.Topics = 6, []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}
-		if _, err := f.node(3).Do(t.Context(), req); err != nil {
+		if _, err := f.node(3).Do(t.Context(), acl.Anonymous, req); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()

@@ -10,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/log"
+	"balsa/protocol/acl"
 	"balsa/raft"
+	"balsa/server/node/peer"
 )
 
 func setRetention(value string) kmsg.Request {
@@ -30,7 +32,7 @@ func removeTopicT() kmsg.Request {
 
 func mustDo(t *testing.T, c *Controller, req kmsg.Request) {
 	t.Helper()
-	if _, err := c.Do(t.Context(), req); err != nil {
+	if _, err := c.Do(t.Context(), acl.Anonymous, req); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -53,7 +55,7 @@ func TestRequestTakesEffectOnce(t *testing.T) {
 				mustDo(t, leader, createTopic("t"))
 				var version uint64
 				options := f.node(2).Options
-				options.Call = func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
+				call := func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
 					answer, err := f.call(ctx, to, service, payload)
 					if version != 0 {
 						return answer, err
@@ -67,7 +69,8 @@ func TestRequestTakesEffectOnce(t *testing.T) {
 					}
 					return nil, raft.ErrUnreachable
 				}
-				if _, err := New(options).Do(t.Context(), tt.first); !errors.Is(err, tt.want) {
+				options.Peers = peer.New(fakeLinks{f, 2, call}, options.Logger)
+				if _, err := New(options).Do(t.Context(), acl.Anonymous, tt.first); !errors.Is(err, tt.want) {
 					t.Errorf("%v, want %v", err, tt.want)
 				}
 				if leader.Machine.Image().Version != version {
@@ -84,7 +87,7 @@ func TestDeposedLeaderAnswersNothing(t *testing.T) {
 		f.node(1).Confirm = func(context.Context, log.Epoch) error { return raft.ErrNotLeader }
 		mustDo(t, f.node(1), createTopic("t")) // a write needs no confirmation
 		for _, c := range f.nodes {
-			if resp, err := c.Do(t.Context(), createTopic("t")); !errors.Is(err, kerr.NotController) {
+			if resp, err := c.Do(t.Context(), acl.Anonymous, createTopic("t")); !errors.Is(err, kerr.NotController) {
 				t.Errorf("node %d: %+v, %v", c.Broker.ID, resp, err)
 			}
 		}

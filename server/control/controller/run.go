@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/acl"
 	"balsa/server/metadata"
 )
 
@@ -22,7 +22,6 @@ func (c *Controller) Run(ctx context.Context) {
 	background.Go(func() { c.upgrade(ctx) })
 	defer background.Wait()
 	wasRegistered, removed, controlled := false, false, false
-	var endpointsTried time.Time
 	for ctx.Err() == nil {
 		img, imageChanged := c.Machine.Watch()
 		l, leaderChanged := c.Machine.WatchLeadership()
@@ -40,13 +39,6 @@ func (c *Controller) Run(ctx context.Context) {
 		switch {
 		case c.registeredIn(img):
 			wasRegistered = true
-			if !slices.Equal(img.Brokers[c.Broker.ID].Endpoints, c.Broker.Endpoints) {
-				if time.Since(endpointsTried) >= endpointsInterval {
-					c.registerEndpoints(ctx)
-					endpointsTried = time.Now()
-				}
-				pause = endpointsInterval
-			}
 		case removed:
 		case wasRegistered && img.Unregistered[c.Broker.ID]:
 			// It was removed on purpose, so it stays away until an operator restarts it.
@@ -129,7 +121,7 @@ func (c *Controller) register(ctx context.Context) error {
 		return fmt.Errorf("register broker: %w", err)
 	}
 	metadata.Declare(req, c.Decider.Declared)
-	resp, err := c.Do(ctx, req)
+	resp, err := c.Do(ctx, acl.Anonymous, req)
 	if err != nil {
 		return err
 	}
@@ -142,16 +134,4 @@ func (c *Controller) register(ctx context.Context) error {
 	}
 	c.Logger.Info("registered", "node", c.Broker.ID, "host", c.Broker.Host, "port", c.Broker.Port)
 	return nil
-}
-
-// registerEndpoints registers the broker once more, because its listeners are missing in the
-// metadata: there was a broker that could not read them.
-func (c *Controller) registerEndpoints(ctx context.Context) {
-	req, err := metadata.RegistrationRequest(c.Broker, c.Cluster())
-	if err == nil {
-		_, err = c.Do(ctx, req)
-	}
-	if err != nil && ctx.Err() == nil {
-		c.Logger.Warn("could not register the listeners of this broker, trying again", "err", err)
-	}
 }

@@ -22,7 +22,7 @@ func TestTokens(t *testing.T) {
 			t.Helper()
 			req := kmsg.NewPtrCreateDelegationTokenRequest()
 			req.Version, req.MaxLifetimeMillis = 3, lifetime.Milliseconds()
-			resp, err := f.node(through).DoFor(t.Context(), acl.User("alice"), req)
+			resp, err := f.node(through).Do(t.Context(), acl.User("alice"), req)
 			if err != nil {
 				t.Fatal(err)
 			}

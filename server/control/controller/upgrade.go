@@ -2,15 +2,11 @@ package controller
 
 import (
 	"context"
-	"fmt"
 	"maps"
-	"sync"
+	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/internal/wire"
-	"balsa/protocol/kafkaerr"
 	"balsa/raft"
 	"balsa/server/metadata"
 	"balsa/server/node/peer"
@@ -55,10 +51,8 @@ func (c *Controller) upgrade(ctx context.Context) {
 
 // raiseLevels raises the cluster to the floor, and then to the level of this release if all nodes agree.
 func (c *Controller) raiseLevels(ctx context.Context, img *metadata.Image) error {
-	if missing := img.MissingFloor(); len(missing) > 0 {
-		if err := c.raiseFloor(ctx, missing); err != nil {
-			return err
-		}
+	if err := c.RaiseFloor(ctx); err != nil {
+		return err
 	}
 	processes, raised := c.askProcesses(ctx, img), false
 	err := c.change(ctx, func(img *metadata.Image) []metadata.Record {
@@ -73,43 +67,17 @@ func (c *Controller) raiseLevels(ctx context.Context, img *metadata.Image) error
 	return err
 }
 
-func (c *Controller) raiseFloor(ctx context.Context, missing []metadata.FeatureSet) error {
-	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.Version = req.MaxVersion()
-	for _, f := range missing {
-		update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-		update.Feature, update.MaxVersionLevel = f.Name, f.Level
-		update.UpgradeType = 1 // an upgrade
-		req.FeatureUpdates = append(req.FeatureUpdates, update)
-	}
-	answer, err := c.Do(ctx, req)
-	if resp, ok := answer.(*kmsg.UpdateFeaturesResponse); ok && err == nil {
-		err = kafkaerr.FromCode(resp.ErrorCode, resp.ErrorMessage)
-	}
-	if err != nil {
-		return fmt.Errorf("raise to the levels of the last release: %w", err)
-	}
-	return nil
-}
+func sameProcess(a, b metadata.Broker) bool { return a.Incarnation == b.Incarnation }
 
-// askProcesses returns the answers of the brokers. One of an earlier release gives none.
+// askProcesses returns the answers of the brokers. One of the last release gives none.
 func (c *Controller) askProcesses(ctx context.Context, img *metadata.Image) map[raft.NodeID]metadata.Process {
-	var mu sync.Mutex // guards all
 	all := map[raft.NodeID]metadata.Process{c.Broker.ID: c.process()}
-	var asking sync.WaitGroup
-	for id := range img.Brokers {
-		if id == c.Broker.ID {
-			continue
-		}
-		asking.Go(func() {
-			if p, err := peer.Call(ctx, c.peers, id, ProcessService, peer.Empty{}); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				all[id] = metadata.Process(p)
+	peer.CallEach(ctx, c.Peers, slices.Collect(maps.Keys(img.Brokers)), processService, peer.Empty{},
+		func(node raft.NodeID, p process, err error) {
+			if err == nil {
+				all[node] = metadata.Process(p)
 			}
 		})
-	}
-	asking.Wait()
 	return all
 }
 
@@ -119,19 +87,18 @@ func (c *Controller) process() metadata.Process {
 	}
 }
 
-// ProcessService is the service that ServeProcess answers.
-const ProcessService peer.Service[peer.Empty, Process] = peer.Process
+const processService peer.Service[peer.Empty, process] = peer.Process
 
-// ServeProcess tells the controller about this process.
-func (c *Controller) ServeProcess(context.Context, raft.NodeID, peer.Empty) (Process, error) {
-	return Process(c.process()), nil
+// serveProcess tells the controller about this process.
+func (c *Controller) serveProcess(context.Context, raft.NodeID, peer.Empty) (process, error) {
+	return process(c.process()), nil
 }
 
-// Process is a metadata.Process as a message.
-type Process metadata.Process
+// process is a metadata.Process as a message.
+type process metadata.Process
 
 // Fields implements wire.Message.
-func (p *Process) Fields(f *wire.Fields) {
+func (p *process) Fields(f *wire.Fields) {
 	wire.ID(f, &p.Incarnation)
 	f.Bool(&p.HoldsUpgrade)
 	wire.Entries(f, (*map[string]string)(&p.Declared), func(key, value *string) {

@@ -14,13 +14,11 @@ import (
 	"balsa/internal/safetext"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/schedule"
-	"balsa/server/metadata"
 )
 
 // checkSchedules returns an error if a new schedule of the configuration names a queue that neither the
 // configuration nor the cluster has. A schedule that has existed is no mistake: somebody has deleted
-// its queue, and that must not keep a node from starting. In a cluster that is being upgraded, every
-// schedule counts as one that has existed.
+// its queue, and that must not keep a node from starting.
 func (s *startup) checkSchedules() error {
 	image := s.Image()
 	for _, wanted := range s.initial.Schedules {
@@ -43,9 +41,7 @@ func (s *startup) checkSchedules() error {
 		default:
 			err = &queue.NotFoundError{Queue: wanted.Queue}
 		}
-		if err != nil && image.Feature(metadata.FeatureQueue) < metadata.PauseLevel {
-			s.history = append(s.history, historyEntry{configured: configured{scheduleKind, wanted.Name, wanted.Queue}})
-		} else if err != nil {
+		if err != nil {
 			return fmt.Errorf("schedule %s of the configuration: %w", wanted.Name, err)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/extension"
 	"balsa/internal/timers"
 	"balsa/internal/wire"
 	"balsa/protocol/acl"
@@ -43,13 +42,8 @@ func NewAwaitingController(
 const electionWait = 2 * time.Second
 
 // Do implements handler.Controller.
-func (c *AwaitingController) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return c.DoFor(ctx, acl.Anonymous, req)
-}
-
-// DoFor implements handler.Controller.
-func (c *AwaitingController) DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
-	resp, err := c.controller.DoFor(ctx, by, req)
+func (c *AwaitingController) Do(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
+	resp, err := c.controller.Do(ctx, by, req)
 	if err != nil || !c.apis[kmsg.Key(req.Key())].Is.Has(facts.Awaited) {
 		return resp, err
 	}
@@ -116,7 +110,7 @@ type metadataVersion uint64
 // Fields implements wire.Message.
 func (v *metadataVersion) Fields(f *wire.Fields) { wire.Fixed64(f, v) }
 
-var _ extension.Versioned = (*metadataVersion)(nil)
+var _ peer.Versioned = (*metadataVersion)(nil)
 
 // RequiredMetadata names the version to package peer, also for a caller that sends no basis.
 func (v *metadataVersion) RequiredMetadata(uint64) uint64 { return uint64(*v) }

@@ -80,7 +80,6 @@ func New(c Config) *View {
 	peer.Handle(c.Peers, inSyncService, v.laggards.serveISR)
 	peer.Handle(c.Peers, electionsService, v.Elections.serve)
 	peer.Handle(c.Peers, quorumService, v.Quorum.serve)
-	peer.Handle(c.Peers, hearsayService, v.serveHearsay05)
 	return v
 }
 
@@ -102,7 +101,6 @@ func (v *View) Run(ctx context.Context, ready <-chan struct{}) {
 // askUnheard asks the brokers behind a broken link what they lead. Their announcements get here only while
 // they have a route too, and this node's replicas do not hear them.
 func (v *View) askUnheard(ctx context.Context) {
-	v.askWitnesses05(ctx)
 	if routed := v.nodes.Routed(time.Now()); len(routed) > 0 {
 		v.ask(ctx, routed, v.peers)
 	}

@@ -44,7 +44,6 @@ type joinRequest struct {
 	ClusterID   string      `json:"cluster_id,omitempty"` // of the broker's data; empty if it has none
 	// Ask is set if the broker only asks whether it is registered.
 	Ask bool `json:"ask,omitempty"`
-	request05
 	// Forwarded is set if a broker passed the request on to the leader.
 	Forwarded bool `json:"forwarded,omitempty"`
 }
@@ -71,7 +70,6 @@ type joinAnswer struct {
 	Unheard bool `json:"unheard,omitempty"`
 	// Settings are those of the cluster. They are only sent in answer to Ask.
 	Settings metadata.Settings `json:"settings,omitempty"`
-	answer05
 }
 
 const joinVersion = 1
@@ -126,7 +124,6 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 	answer := joinAnswer{
 		Version: joinVersion, ClusterID: image.ClusterID, Registered: registered || image.Unregistered[r.Node], Peers: j.addresses(image),
 	}
-	answer.answer05 = r.answer05()
 	switch {
 	case r.Ask:
 		var awaited bool
@@ -138,8 +135,6 @@ func (j *joins) serve(ctx context.Context, _ raft.NodeID, r joinRequest) (joinAn
 		answer.Unheard = !j.host.Alive(r.Node)
 		answer.Settings = image.Settings[raft.NoNode]
 		j.founding.answer(r.Node, &answer)
-		return answer, nil
-	case r.Unasked:
 		return answer, nil
 	case image.ClusterID == "" && r.ClusterID != "" && r.ClusterID == j.cluster() && r.Node != j.node:
 		// After a restart, the metadata may be empty until its group has a leader. The election can

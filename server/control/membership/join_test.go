@@ -76,11 +76,6 @@ func TestJoinIsRefused(t *testing.T) {
 	if err != nil || !answer.Registered {
 		t.Errorf("is node 3 registered: %+v, %v", answer, err)
 	}
-	unasked := joinRequest{Version: 1, Node: 9, PeerAddress: "nine:1", request05: request05{Unasked: true}}
-	answer, err = peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 9, joinService, unasked)
-	if err != nil || answer.Obstacle == "" || len(j.recent()) != 2 {
-		t.Errorf("a node of 0.5 joins unasked: %+v, %v", answer, err)
-	}
 	image.Unregistered[6], j.fromBackup = true, true
 	image.Topics[metadata.TopicID{1}] = &metadata.Topic{
 		Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 8}}},

@@ -55,7 +55,7 @@ func (n *node) reportWithoutLink(
 		}
 		ours := r.Cluster == "" || n.Cluster() == "" || r.Cluster == n.Cluster()
 		wanted := r.Directory.Refused && !lost || !r.Directory.Refused && refused
-		if ours && wanted && (r.isOf05() || *r.Node == id) {
+		if ours && wanted && r.Node == id {
 			r.address = address
 			return r, nil
 		}

@@ -18,7 +18,7 @@ import (
 
 // report is a node's account of its data.
 type report struct {
-	Node      *raft.NodeID         `json:"node"`
+	Node      raft.NodeID          `json:"node"`
 	Cluster   string               `json:"cluster,omitempty"`
 	Directory raft.Directory       `json:"directory"`
 	Metadata  raft.Standing        `json:"metadata"`
@@ -37,7 +37,7 @@ func (n *node) report() (*report, error) {
 		return nil, fmt.Errorf("%s: repair it, or stop that node and name it as lost", problem)
 	}
 	r := &report{Directory: n.Host.Directory(), Metadata: n.Metadata.Standing(), Timeline: n.Timeline()}
-	if r.Node, r.Cluster = new(n.Host.Node()), n.Cluster(); r.Directory.Refused && r.Directory.Forked {
+	if r.Node, r.Cluster = n.Host.Node(), n.Cluster(); r.Directory.Refused && r.Directory.Forked {
 		r.Metadata = raft.Standing{Term: r.Metadata.Term} // it drops that log when it joins
 	}
 	image, err := n.replay(&r.Metadata)
@@ -78,7 +78,7 @@ func membersOf(image *metadata.Image, r *report) []raft.NodeID {
 type survey struct {
 	reports map[raft.NodeID]*report
 	silent  []raft.NodeID
-	latest  raft.NodeID    // has the most complete metadata
+	latest  raft.NodeID     // has the most complete metadata
 	image   *metadata.Image // of that node
 }
 

@@ -45,12 +45,6 @@ func (l *DeadLetters) writeToExchange(ctx context.Context, from metadata.TopicPa
 	return nil
 }
 
-// terms are what differs between the copies of a dead letter in several queues.
-type terms struct {
-	priority string
-	ttl      int64
-}
-
 // route adds a dead letter to the records of its destinations.
 func (l *DeadLetters) route(
 	image *metadata.Image, q *routing.Queue, letter *batch.Record, byTopic map[string][]batch.Record,
@@ -75,7 +69,7 @@ func (l *DeadLetters) route(
 	}
 	record, dropped := m.Record(route), "no binding matches"
 	own, _ := routing.LinkOf(q)
-	shared := map[terms]batch.Record{} // queues share their records
+	shared := map[string]batch.Record{} // by priority: queues share their records
 	for _, queue := range route.Queues {
 		t := image.TopicsByName[name.Sibling(queue).Topic()]
 		switch link := (routing.Link{From: q.Name, To: name.Sibling(queue), Owner: own.Owner}); {
@@ -86,16 +80,14 @@ func (l *DeadLetters) route(
 			l.warnOfDrop(q, "they would circle for ever through "+queue)
 			dropped = ""
 		default:
-			to, level := image.Routing.Queue(t.Name), image.Feature(metadata.FeatureQueue)
-			in := terms{m.PriorityIn(to, t.Configs), image.Routing.SenderTTL(t.Name, level)}
+			level := m.PriorityIn(image.Routing.Queue(t.Name), t.Configs)
 			if !m.Properties.Has(amqp.Priority) {
-				in.priority = ownPriority(letter)
+				level = ownPriority(letter)
 			}
-			if _, ok := shared[in]; !ok {
-				copied := routing.WithTTL(routing.WithPriority(record, in.priority), in.ttl)
-				shared[in] = withOrigin(origin, copied, letter.Timestamp)
+			if _, ok := shared[level]; !ok {
+				shared[level] = withOrigin(origin, routing.WithPriority(record, level), letter.Timestamp)
 			}
-			byTopic[t.Name], dropped = append(byTopic[t.Name], shared[in]), ""
+			byTopic[t.Name], dropped = append(byTopic[t.Name], shared[level]), ""
 		}
 	}
 	switch {

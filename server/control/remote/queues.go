@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"balsa/internal/extension"
 	"balsa/internal/throttle"
 	"balsa/internal/timers"
 	"balsa/internal/wire"
@@ -141,7 +140,7 @@ func (q *floorsRequest) Fields(f *wire.Fields) {
 	wire.List(f, &q.topics, 16, func(id *metadata.TopicID) { wire.ID(f, id) })
 }
 
-var _ extension.Versioned = (*floorsRequest)(nil)
+var _ peer.Versioned = (*floorsRequest)(nil)
 
 // RequiredMetadata names the version to package peer, also for a caller that sends no basis.
 func (q *floorsRequest) RequiredMetadata(uint64) uint64 { return q.version }

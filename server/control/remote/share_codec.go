@@ -22,7 +22,7 @@ const (
 	shareDescribe
 	shareDescribeDecided
 	shareAdd
-	shareReport // only from metadata.JobsLevel on
+	shareReport
 )
 
 type shareRequest struct {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/extension"
 	"balsa/internal/stack"
 	"balsa/internal/timers"
 	"balsa/internal/wire"
@@ -37,7 +36,7 @@ func (r *request) Fields(f *wire.Fields) {
 	f.Rest(&r.body)
 }
 
-var _ extension.Versioned = (*request)(nil)
+var _ peer.Versioned = (*request)(nil)
 
 // RequiredMetadata tells package peer which metadata the other broker needs. Requests that move
 // records need none, so that a leader that cannot reach the controller keeps its queues working.

@@ -17,8 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/bytepool"
-	"balsa/internal/extension"
 	"balsa/internal/timers"
+	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/kafka/facts"
@@ -51,24 +52,19 @@ type Local interface {
 	DoEncoded(ctx context.Context, caller access.Caller, key, version int16, body []byte) ([]byte, error)
 	// Versions returns the versions of an API that are served; ok is false if there are none.
 	Versions(key int16) (lowest, highest int16, ok bool)
+	Leaders(caller access.Caller, topic string) (_ queueing.Leaders, ok bool)
 }
 
 // Gateway answers the requests of front ends. Safe for concurrent use.
 type Gateway struct {
-	config  Config
-	apis    map[kmsg.Key]facts.API
-	leaders localLeaders     // nil: config.Local lacks the method
-	bodies  bytepool.Growing // of the requests to other brokers
+	config Config
+	apis   map[kmsg.Key]facts.API
+	bodies bytepool.Growing // of the requests to other brokers
 }
-
-type localLeaders = extension.LocalLeaders[access.Caller]
-
-var _ localLeaders = (*handler.Dispatcher)(nil)
 
 // New returns a Gateway, and lets the other brokers send requests to this one.
 func New(c Config) *Gateway {
 	g := &Gateway{config: c, apis: handler.Facts()}
-	g.leaders, _ = c.Local.(localLeaders)
 	peer.Handle(c.Peers, requestsService, g.serve)
 	return g
 }
@@ -110,17 +106,14 @@ func (c *Client) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 	return resp, err
 }
 
-var _ extension.NearClient = (*Client)(nil)
+var _ queue.NearClient = (*Client)(nil)
 
 // Node returns the id of the broker in this process.
 func (c *Client) Node() int32 { return int32(c.gateway.config.Node) }
 
 // Leaders describes a topic by the metadata of the broker in this process.
-func (c *Client) Leaders(topic string) (_ extension.Leaders, ok bool) {
-	if c.gateway.leaders == nil {
-		return extension.Leaders{}, false
-	}
-	return c.gateway.leaders.Leaders(c.caller, topic)
+func (c *Client) Leaders(topic string) (_ queueing.Leaders, ok bool) {
+	return c.gateway.config.Local.Leaders(c.caller, topic)
 }
 
 // Broker returns the broker with this id.

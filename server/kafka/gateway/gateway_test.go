@@ -16,6 +16,7 @@ import (
 
 	"balsa/protocol/acl"
 	"balsa/protocol/parts"
+	"balsa/protocol/rules/queueing"
 	"balsa/raft"
 	"balsa/server/access"
 	"balsa/server/kafka/facts"
@@ -486,3 +487,5 @@ func TestShareFetchOutlivesItsCaller(t *testing.T) {
 		}
 	})
 }
+
+func (*local) Leaders(access.Caller, string) (_ queueing.Leaders, ok bool) { return }

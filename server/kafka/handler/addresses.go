@@ -16,18 +16,12 @@ type origin struct {
 
 func (r *Request) origin() origin { return origin{r.Caller.Listener, r.Caller.Host} }
 
-// guide is a Metadata whose node tells some clients another address than the advertised one.
-type guide interface {
-	OwnAddress(listener string, client netip.Addr) (host string, port int32, ok bool)
-}
-
 // imageFor returns the metadata with the addresses for the client of a request.
 func (b *Broker) imageFor(r *Request) *metadata.Image { return b.imageFrom(r.origin()) }
 
 func (b *Broker) imageFrom(o origin) *metadata.Image {
 	img := b.Metadata.Image().ForListener(o.listener)
-	g, guides := b.Metadata.(guide)
-	if !guides {
+	if b.OwnAddress == nil {
 		return img
 	}
 	own, registered := img.Brokers[b.Node]
@@ -36,7 +30,7 @@ func (b *Broker) imageFrom(o origin) *metadata.Image {
 		return img
 	}
 	var differs bool
-	if own.Host, own.Port, differs = g.OwnAddress(o.listener, client); !differs {
+	if own.Host, own.Port, differs = b.OwnAddress(o.listener, client); !differs {
 		return img
 	}
 	seen := *img

@@ -24,7 +24,7 @@ func control[R kmsg.Response](
 	}
 	var none R
 	busy := workOf(ctx).idle()
-	answered, err := b.Controller.DoFor(ctx, by, req)
+	answered, err := b.Controller.Do(ctx, by, req)
 	busy()
 	if err != nil {
 		return none, err

@@ -31,7 +31,6 @@ type Dispatcher struct {
 
 // NewDispatcher returns the Dispatcher of b. A broker has only one.
 func NewDispatcher(b *Broker) *Dispatcher {
-	b.partitions = adaptPartitions(b.Partitions)
 	b.fetchSessionCache = newFetchSessionCache(defaultFetchSessionLimits(b.FetchSessions), b.Partitions, b.Bounds)
 	b.shareSessionCache = newShareSessionCache(defaultShareSessionLimits(b.ShareSessions), b.Bounds)
 	b.connections = b.Bounds.Ledger(bounds.Connections)

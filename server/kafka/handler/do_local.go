@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"balsa/internal/extension"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/access"
 )
 
@@ -53,7 +53,7 @@ func localRequest(request kmsg.Request) directRequest {
 
 // Leaders describes a topic for a front end in this process, without a request. ok is false unless the
 // caller may describe the topic, and each partition has a leader. A Metadata request then says why.
-func (d *Dispatcher) Leaders(caller access.Caller, topic string) (l extension.Leaders, ok bool) {
+func (d *Dispatcher) Leaders(caller access.Caller, topic string) (l queueing.Leaders, ok bool) {
 	b, r := d.broker, Request{Caller: caller}
 	img := b.Metadata.Image()
 	t := img.TopicsByName[topic]

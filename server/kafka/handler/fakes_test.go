@@ -178,9 +178,7 @@ func (w *world) InSync(node raft.NodeID, topic metadata.TopicID, partition int32
 }
 func (w *world) Controller() raft.NodeID { return 2 }
 
-func (w *world) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) { return w.control(req) }
-
-func (w *world) DoFor(_ context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
+func (w *world) Do(_ context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error) {
 	w.asker = by
 	return w.control(req)
 }
@@ -226,8 +224,6 @@ func (w *world) DescribeQuorum(context.Context) (QuorumState, error) { return w.
 
 func (w *world) Shard(string) int32 { return 7 }
 
-func (w *world) NewWaitingFetch(minBytes int64) Waiter { return w.NewWaiter(minBytes, false) }
-
 func (w *world) NewWaiter(minBytes int64, _ bool) Waiter {
 	return &fakeWaiter{c: make(chan struct{}, 1), need: minBytes}
 }
@@ -243,15 +239,13 @@ func (w *world) ResetWaiter(waiter Waiter, minBytes int64, _ bool) {
 	}
 }
 
-var _ completePartitions = (*world)(nil)
+var _ Partitions = (*world)(nil)
 
-func (w *world) newShareWaiter(minBytes int64, _ time.Time) Waiter {
-	return w.NewWaitingFetch(minBytes)
+func (w *world) NewWaitingFetch(minBytes int64, _ time.Time) WaitingFetch {
+	return w.NewWaiter(minBytes, false).(*fakeWaiter)
 }
 
-func (w *world) Get(topic metadata.TopicID, p int32) (Replica, error) { return w.find(topic, p) }
-
-func (w *world) find(topic metadata.TopicID, p int32) (completeReplica, error) {
+func (w *world) Get(topic metadata.TopicID, p int32) (Replica, error) {
 	if r := w.replicas[replicaKey{topic, p}]; r != nil {
 		return r, nil
 	}
@@ -350,7 +344,7 @@ type fakeReplica struct {
 	end        log.Offset
 	start      log.Offset
 	produceErr error
-	sender     sender            // of the last batch
+	sender     partition.Sender  // of the last batch
 	proposed   func(batch.Batch) // gets the bytes of the request itself
 	fetchErr   error
 	loading    bool       // the records are on their way from the archive
@@ -421,11 +415,7 @@ func (r *fakeReplica) KnowsProducer(id int64) bool {
 
 func (r *fakeReplica) Producers() []partition.ProducerState { return r.producers }
 
-func (r *fakeReplica) Produce(b batch.Batch, v *partition.Verification) (Append, error) {
-	return r.produceFrom(sender{}, b, v)
-}
-
-func (r *fakeReplica) produceFrom(from sender, b batch.Batch, v *partition.Verification) (Append, error) {
+func (r *fakeReplica) Produce(from partition.Sender, b batch.Batch, v *partition.Verification) (Append, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sender = from

@@ -18,9 +18,6 @@ func (b *Broker) admitGroupChange(ctx context.Context, r *Request, change *owner
 		audit(r, refused)
 		return kafkaErrorf(kerr.TopicAuthorizationFailed, "%v", refused)
 	}
-	if !b.Owners.Enable(ctx) && change.Adopt != "" {
-		return kafkaErrorf(kerr.UnsupportedVersion, "Groups have owners when all brokers run this release and answer.")
-	}
 	edit.Attach(tags)
 	return nil
 }

@@ -6,6 +6,7 @@ package handler
 import (
 	"context"
 	"log/slog"
+	"net/netip"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,11 +50,8 @@ type Metadata interface {
 // another node leads the metadata group, it forwards them there. It returns after this node's Image
 // has the change.
 type Controller interface {
-	// Do takes a request of an API that the controller serves, and returns its response.
-	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-	// DoFor is Do for a client that has authenticated. That matters for delegation tokens, and
-	// users are served round-robin.
-	DoFor(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error)
+	// Do takes a principal's request of an API that the controller serves, and returns its response.
+	Do(ctx context.Context, by acl.Principal, req kmsg.Request) (kmsg.Response, error)
 }
 
 // Coordinator answers requests about groups and transactional ids. If another node leads their
@@ -211,8 +209,9 @@ type Broker struct {
 	// LogLevel is the level of the broker's log, which DescribeConfigs and IncrementalAlterConfigs
 	// can read and change. Nil: the level cannot be changed.
 	LogLevel *slog.LevelVar
+	// OwnAddress returns the address of this node for a client, if that is not the advertised one. It may be nil.
+	OwnAddress func(listener string, client netip.Addr) (host string, port int32, ok bool)
 
-	partitions        completePartitions // set by NewDispatcher
 	fetchSessionCache *fetchSessionCache // set by NewDispatcher
 	shareSessionCache *shareSessionCache // set by NewDispatcher
 	limiter           *quota.Limiter     // set by NewDispatcher

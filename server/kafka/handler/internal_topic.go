@@ -17,7 +17,6 @@ import (
 	"balsa/server/metadata"
 	"balsa/server/partition"
 	"balsa/server/queue/delivery"
-	"balsa/server/queue/share"
 )
 
 // internalReplica is a coordinator shard as a partition of __consumer_offsets, on the shard's
@@ -29,7 +28,7 @@ type internalReplica struct {
 	number int32
 }
 
-var _ completeReplica = internalReplica{}
+var _ Replica = internalReplica{}
 
 // leader returns the shard's leadership, or an error if another broker leads the shard.
 // currentEpoch is the leader epoch that the client knows, or -1 (KIP-320).
@@ -64,15 +63,15 @@ func (r internalReplica) Verify(batch.Header, bool) (*partition.Verification, er
 
 func (internalReplica) Release(batch.Header, *partition.Verification) {}
 
-func (r internalReplica) Produce(batch.Batch, *partition.Verification) (Append, error) {
+func (r internalReplica) Produce(partition.Sender, batch.Batch, *partition.Verification) (Append, error) {
 	return nil, r.refused("append to")
 }
 
-func (r internalReplica) writeMirror(mirroring.Write, []byte) (Append, error) {
+func (r internalReplica) WriteMirror(mirroring.Write, []byte) (Append, error) {
 	return nil, r.refused("append to")
 }
 
-func (r internalReplica) mirrorState() (mirroring.State, error) {
+func (r internalReplica) MirrorState() (mirroring.State, error) {
 	return mirroring.State{}, r.refused("mirror")
 }
 
@@ -183,16 +182,10 @@ func (internalReplica) ShareUnwatch(Waiter, string, bool)          {}
 func (internalReplica) ShareHanded(Waiter) ShareAcquiring          { return nil }
 func (internalReplica) ShareReturn(string, string, ShareAcquiring) {}
 
-func (internalReplica) logStart() log.Offset                        { return -1 }
-func (internalReplica) shareUrgent(string) bool                     { return false }
-func (internalReplica) followedBacklog(string) int64                { return 0 }
-func (internalReplica) acquired(ShareAcquiring) []share.Acquisition { return nil }
-func (internalReplica) purged(ShareChange) (int64, bool)            { return 0, false }
-func (internalReplica) inspector() queueInspector                   { return nil }
-
-func (r internalReplica) produceFrom(_ sender, b batch.Batch, v *partition.Verification) (Append, error) {
-	return r.Produce(b, v)
-}
+func (internalReplica) LogStart() log.Offset         { return -1 }
+func (internalReplica) ShareUrgent(string) bool      { return false }
+func (internalReplica) FollowedBacklog(string) int64 { return 0 }
+func (internalReplica) Inspector() QueueInspector    { return nil }
 
 func (r internalReplica) DeleteRecords(context.Context, log.Offset) (log.Offset, error) {
 	return -1, r.refused("delete records of")

@@ -37,7 +37,7 @@ func (b *Broker) answerQueueTags(r *Request, req *kmsg.ListOffsetsRequest, resp 
 		p.ErrorCode = errorCode(err)
 		return
 	}
-	inspector := replica.inspector()
+	inspector := replica.Inspector()
 	if inspector == nil {
 		return
 	}
@@ -56,7 +56,7 @@ func (b *Broker) answerQueueTags(r *Request, req *kmsg.ListOffsetsRequest, resp 
 // messageStates returns the value of tagged.States. It needs the right to read the topic,
 // because the errors of workers may quote the records.
 func (b *Broker) messageStates(
-	rights *access.Rights, topic string, inspector queueInspector, query []byte,
+	rights *access.Rights, topic string, inspector QueueInspector, query []byte,
 ) ([]byte, error) {
 	var q queueing.StateQuery
 	switch {
@@ -67,7 +67,7 @@ func (b *Broker) messageStates(
 	case !rights.Need(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, q.Group):
 		return nil, kerr.GroupAuthorizationFailed
 	}
-	states, err := inspector.states(q)
+	states, err := inspector.States(q)
 	if err != nil {
 		return nil, err
 	}

@@ -27,14 +27,14 @@ func topicWithID(img *metadata.Image, id metadata.TopicID) (*metadata.Topic, err
 }
 
 // replica returns this broker's replica of a partition.
-func (b *Broker) replica(t *metadata.Topic, partition int32) (completeReplica, error) {
+func (b *Broker) replica(t *metadata.Topic, partition int32) (Replica, error) {
 	if partition < 0 || int(partition) >= len(t.Partitions) {
 		return nil, kerr.UnknownTopicOrPartition
 	}
 	if t.Internal() {
 		return internalReplica{b, t, partition}, nil
 	}
-	return b.partitions.find(t.ID, partition)
+	return b.Partitions.Get(t.ID, partition)
 }
 
 // electionWait lets one request wait for leaders that were elected a moment ago. After the first
@@ -48,7 +48,7 @@ type electionWait struct {
 // leader, it waits until the replica can answer requests.
 func (w *electionWait) awaitReplica(
 	ctx context.Context, b *Broker, t *metadata.Topic, partition int32,
-) (completeReplica, error) {
+) (Replica, error) {
 	r, err := b.replica(t, partition)
 	if err != nil || w.over || !r.Elected() {
 		return r, err
@@ -62,7 +62,7 @@ func (w *electionWait) awaitReplica(
 // awaitNamedReplica is like awaitReplica, but takes the topic's name.
 func (w *electionWait) awaitNamedReplica(
 	ctx context.Context, b *Broker, img *metadata.Image, topic string, partition int32,
-) (completeReplica, error) {
+) (Replica, error) {
 	t, err := topicNamed(img, topic)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (w *electionWait) awaitNamedReplica(
 }
 
 // namedReplica returns this broker's replica of a partition by the topic's name.
-func (b *Broker) namedReplica(img *metadata.Image, topic string, partition int32) (completeReplica, error) {
+func (b *Broker) namedReplica(img *metadata.Image, topic string, partition int32) (Replica, error) {
 	t, err := topicNamed(img, topic)
 	if err != nil {
 		return nil, err

@@ -282,7 +282,7 @@ func (b *Broker) createMissing(ctx context.Context, r *Request, topics []kmsg.Me
 		return failed
 	}
 	busy := workOf(ctx).idle()
-	resp, err := b.Controller.DoFor(ctx, r.Caller.Principal, req)
+	resp, err := b.Controller.Do(ctx, r.Caller.Principal, req)
 	busy()
 	created, ok := resp.(*kmsg.CreateTopicsResponse)
 	if err != nil || !ok {

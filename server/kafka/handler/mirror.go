@@ -59,7 +59,7 @@ func (p *producing) proposeMirrorWrite(t *metadata.Topic, rp *kmsg.ProduceReques
 	if err := p.checkInSync(t, rp.Partition, replica.MinInsyncReplicas()); err != nil {
 		return nil, err
 	}
-	return replica.writeMirror(w, rp.Records)
+	return replica.WriteMirror(w, rp.Records)
 }
 
 // addMirrorStates adds its state to each partition of a mirror, if the client asks for that.
@@ -85,7 +85,7 @@ func (b *Broker) addMirrorState(t *metadata.Topic, sp *kmsg.ListOffsetsResponseT
 	if err != nil {
 		return err
 	}
-	state, err := replica.mirrorState()
+	state, err := replica.MirrorState()
 	if err == nil {
 		sp.UnknownTags.Set(tagged.MirrorState, wire.Append(nil, &state))
 	}

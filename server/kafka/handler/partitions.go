@@ -28,8 +28,9 @@ type Partitions interface {
 	NewWaiter(minBytes int64, readCommitted bool) Waiter
 	// ResetWaiter is partition.Waiter.Reset for a Waiter of NewWaiter.
 	ResetWaiter(w Waiter, minBytes int64, readCommitted bool)
-	// NewWaitingFetch returns a Waiter for the methods of SharePartitions.
-	NewWaitingFetch(minBytes int64) Waiter
+	// NewWaitingFetch returns a Waiter for the methods of SharePartitions. Its member has been idle since
+	// idleSince.
+	NewWaitingFetch(minBytes int64, idleSince time.Time) WaitingFetch
 }
 
 // Replica is a replica of a partition on this node: the methods of *partition.Partition that
@@ -40,7 +41,11 @@ type Replica interface {
 	MinInsyncReplicas() int
 	Verify(h batch.Header, epochBump bool) (*partition.Verification, error)
 	Release(h batch.Header, v *partition.Verification)
-	Produce(b batch.Batch, v *partition.Verification) (Append, error)
+	Produce(from partition.Sender, b batch.Batch, v *partition.Verification) (Append, error)
+	WriteMirror(w mirroring.Write, records []byte) (Append, error)
+	MirrorState() (mirroring.State, error)
+	LogStart() log.Offset      // -1: unknown
+	Inspector() QueueInspector // nil if the replica cannot be part of a queue
 	Producers() []partition.ProducerState
 	KnowsProducer(id int64) bool
 	HasUpTo(node raft.NodeID, o log.Offset) bool
@@ -64,11 +69,20 @@ type SharePartitions interface {
 	ShareUnwatch(w Waiter, group string, done bool)
 	ShareHanded(w Waiter) ShareAcquiring // nil: none
 	ShareReturn(group, member string, a ShareAcquiring)
+	ShareUrgent(group string) bool
+	FollowedBacklog(group string) int64
+}
+
+// QueueInspector answers the tagged fields of ListOffsets, with Partition.LastTick and Engine.States.
+type QueueInspector interface {
+	LastTick(producer int64) (last time.Time, leads bool)
+	States(q queueing.StateQuery) (queueing.States, error)
 }
 
 // ShareAcquiring is *delivery.Delivery.
 type ShareAcquiring interface {
 	Taken() (records, bytes int)
+	Acquired() []share.Acquisition
 	Alone() bool
 	Wait(ctx context.Context) (delivery.Records, error)
 }
@@ -76,6 +90,7 @@ type ShareAcquiring interface {
 // ShareChange is *delivery.Decision.
 type ShareChange interface {
 	Wait(ctx context.Context) error
+	Purged() int64
 }
 
 // Append is *partition.Append.
@@ -85,10 +100,15 @@ type Append interface {
 }
 
 // Waiter wakes a fetch that waits for records. It is a *partition.Waiter, or a
-// *delivery.WaitingFetch for a share group. Offer and Withdraw are only for share groups.
+// *delivery.WaitingFetch for a share group.
 type Waiter interface {
 	C() <-chan struct{}
 	Wake()
+}
+
+// WaitingFetch is *delivery.WaitingFetch.
+type WaitingFetch interface {
+	Waiter
 	Offer(a delivery.AcquireArgs)
 	Withdraw()
 }
@@ -99,10 +119,6 @@ func LocalPartitions(m *partition.Manager) Partitions { return localPartitions{m
 type localPartitions struct{ manager *partition.Manager }
 
 func (l localPartitions) Get(topic metadata.TopicID, p int32) (Replica, error) {
-	return l.find(topic, p)
-}
-
-func (l localPartitions) find(topic metadata.TopicID, p int32) (completeReplica, error) {
 	found, err := l.manager.Get(topic, p)
 	if err != nil {
 		return nil, err
@@ -125,11 +141,7 @@ func (localPartitions) ResetWaiter(w Waiter, minBytes int64, readCommitted bool)
 	partitionWaiter(w).Reset(minBytes, readCommitted)
 }
 
-func (l localPartitions) NewWaitingFetch(minBytes int64) Waiter {
-	return l.newShareWaiter(minBytes, time.Time{})
-}
-
-func (localPartitions) newShareWaiter(minBytes int64, idleSince time.Time) Waiter {
+func (localPartitions) NewWaitingFetch(minBytes int64, idleSince time.Time) WaitingFetch {
 	f := delivery.NewWaitingFetch(make(chan struct{}, 1), minBytes)
 	f.SetIdleSince(idleSince)
 	return f
@@ -137,42 +149,30 @@ func (localPartitions) newShareWaiter(minBytes int64, idleSince time.Time) Waite
 
 type localReplica struct{ *partition.Partition }
 
-func (r localReplica) Produce(b batch.Batch, v *partition.Verification) (Append, error) {
-	return r.produceFrom(sender{}, b, v)
-}
-
-func (r localReplica) produceFrom(from sender, b batch.Batch, v *partition.Verification) (Append, error) {
-	var mayWrite func(string) bool // nil spares the partition a pass over the records
-	if from.rights != nil {
-		mayWrite = from.mayWrite
-	}
-	by := partition.Sender{Client: from.clientID, MayWrite: mayWrite, OnFull: from.onFull, Registry: from.registry}
-	by.User = from.rights.UserID()
-	a, err := r.ProduceBy(by, b, v)
+func (r localReplica) Produce(from partition.Sender, b batch.Batch, v *partition.Verification) (Append, error) {
+	a, err := r.Partition.Produce(from, b, v)
 	if err != nil {
 		return nil, err // not a nil *partition.Append in a non-nil interface
 	}
 	return a, nil
 }
 
-func (r localReplica) writeMirror(w mirroring.Write, records []byte) (Append, error) {
-	a, err := r.WriteMirror(w, records)
+func (r localReplica) WriteMirror(w mirroring.Write, records []byte) (Append, error) {
+	a, err := r.Partition.WriteMirror(w, records)
 	if err != nil {
 		return nil, err
 	}
 	return a, nil
 }
 
-func (r localReplica) mirrorState() (mirroring.State, error) { return r.MirrorState() }
-
-func (r localReplica) logStart() log.Offset {
+func (r localReplica) LogStart() log.Offset {
 	start, _, _ := r.Offsets()
 	return start
 }
 
-func (r localReplica) inspector() queueInspector { return r }
+func (r localReplica) Inspector() QueueInspector { return r }
 
-func (r localReplica) states(q queueing.StateQuery) (queueing.States, error) {
+func (r localReplica) States(q queueing.StateQuery) (queueing.States, error) {
 	return r.Delivery().States(q)
 }
 
@@ -189,9 +189,9 @@ func (r localReplica) ShareAcquire(a delivery.AcquireArgs) (ShareAcquiring, erro
 	return taken, nil
 }
 
-func (r localReplica) shareUrgent(group string) bool { return r.Delivery().Urgent(group) }
+func (r localReplica) ShareUrgent(group string) bool { return r.Delivery().Urgent(group) }
 
-func (r localReplica) followedBacklog(group string) int64 { return r.Delivery().FollowedBacklog(group) }
+func (r localReplica) FollowedBacklog(group string) int64 { return r.Delivery().FollowedBacklog(group) }
 
 func (r localReplica) ShareAcknowledge(a delivery.AcknowledgeArgs) (ShareChange, error) {
 	c, err := r.Delivery().Acknowledge(a)
@@ -219,21 +219,9 @@ func (r localReplica) ShareHanded(w Waiter) ShareAcquiring {
 }
 
 func (r localReplica) ShareReturn(group, member string, a ShareAcquiring) {
-	r.Delivery().Return(group, member, asDelivery(a))
-}
-
-func (localReplica) acquired(a ShareAcquiring) []share.Acquisition { return asDelivery(a).Acquired() }
-
-func (localReplica) purged(c ShareChange) (int64, bool) {
-	d, ok := c.(*delivery.Decision)
-	invariant.Check(ok, "change of another kind: %T", c)
-	return d.Purged(), true
-}
-
-func asDelivery(a ShareAcquiring) *delivery.Delivery {
 	d, ok := a.(*delivery.Delivery)
 	invariant.Check(ok, "acquisition of another kind: %T", a)
-	return d
+	r.Delivery().Return(group, member, d)
 }
 
 func waitingFetch(w Waiter) *delivery.WaitingFetch {

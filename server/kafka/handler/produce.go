@@ -202,16 +202,13 @@ func (p *producing) propose(
 		}
 		verification = check.verification
 	}
-	from := sender{p.clientID, p.rights, onFull(&rp.UnknownTags), p.registry}
-	return replica.produceFrom(from, batch.Batch(rp.Records), verification)
-}
-
-// sender is the client that produces a batch.
-type sender struct {
-	clientID string
-	rights   *access.Rights // nil: the client may do everything
-	onFull   queueing.OnFull
-	registry bool
+	from := partition.Sender{
+		Client: p.clientID, User: p.rights.UserID(), OnFull: onFull(&rp.UnknownTags), Registry: p.registry,
+	}
+	if p.rights != nil { // without MayWrite, the partition saves a pass over the records
+		from.MayWrite = p.mayWrite
+	}
+	return replica.Produce(from, batch.Batch(rp.Records), verification)
 }
 
 // onFull reads the tagged fields of a batch. Only package queue asks for repeated records.
@@ -226,14 +223,14 @@ func onFull(tags *kmsg.Tags) queueing.OnFull {
 }
 
 // mayWrite says whether the client may write to a topic that a record names.
-func (s sender) mayWrite(topic string) bool {
+func (p *producing) mayWrite(topic string) bool {
 	return metadata.ValidateTopicName(topic) == nil &&
-		s.rights.May(kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, topic)
+		p.rights.May(kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, topic)
 }
 
 // awaitReplica returns this broker's replica of a partition. If the replica was just elected
 // leader, it waits, and later requests on the connection wait, too.
-func (p *producing) awaitReplica(t *metadata.Topic, partition int32) (completeReplica, error) {
+func (p *producing) awaitReplica(t *metadata.Topic, partition int32) (Replica, error) {
 	return p.election.awaitReplica(p.waiting, p.broker, t, partition)
 }
 

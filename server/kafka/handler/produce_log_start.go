@@ -27,5 +27,5 @@ func (p *producing) logStartAfter(err error, t *metadata.Topic, rp *kmsg.Produce
 	if err != nil || checkBatch(rp.Records, p.req.Version) != nil {
 		return -1
 	}
-	return int64(replica.logStart())
+	return int64(replica.LogStart())
 }

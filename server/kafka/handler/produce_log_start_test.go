@@ -9,7 +9,7 @@ import (
 	"balsa/log"
 )
 
-func (r *fakeReplica) logStart() log.Offset { return r.start }
+func (r *fakeReplica) LogStart() log.Offset { return r.start }
 
 func TestRefusedProduceTellsTheLogStart(t *testing.T) {
 	for err, want := range map[*kerr.Error]int64{

@@ -78,7 +78,6 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 	}
 	var entries routing.Entries
 	asked := protocol.BytesTag(tags, tagged.Topology)
-	withPolicies := len(asked) > 0
 	topics := distinct.Of(strings.Fields(string(asked[min(len(asked), 1):])))
 	image := b.Metadata.Image()
 	about := image.Routing.About(topics...)
@@ -86,18 +85,9 @@ func (b *Broker) addRouting(ctx context.Context, r *Request, tags *kmsg.Tags, re
 		about = image.Routing.AboutExchange(*exchange)
 	}
 	for e := range about {
-		if !routing.Visible(e, r.Rights) {
-			continue
+		if routing.Visible(e, r.Rights) {
+			entries = append(entries, e)
 		}
-		if !withPolicies || asked[0] < routing.WithSources {
-			e = routing.WithoutSources(e)
-		}
-		if _, isPolicy := e.(*routing.Policy); e == nil || isPolicy && !withPolicies {
-			continue
-		} else if !withPolicies {
-			e = routing.WithoutApplied(e)
-		}
-		entries = append(entries, e)
 	}
 	resp.UnknownTags.Set(tagged.Topology, wire.Append(nil, &entries))
 }

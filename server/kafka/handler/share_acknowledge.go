@@ -109,7 +109,6 @@ type acknowledged struct {
 	acks    []share.Ack
 	types   int              // number of acknowledgement types in acks
 	topicID metadata.TopicID // the topic's id in the cluster
-	replica completeReplica  // that made the change
 	change  ShareChange      // nil: nothing to wait for
 	err     error
 }
@@ -192,7 +191,6 @@ func (a *acknowledging) change(waiting context.Context, t *metadata.Topic, p *ac
 	if err != nil || len(p.acks) == 0 && !a.purge {
 		return nil, err
 	}
-	p.replica = r
 	return r.ShareAcknowledge(delivery.AcknowledgeArgs{
 		Group: a.group, Member: a.member, Acks: p.acks, Lock: a.lock, Delay: a.delay, Keep: a.keep, Cancel: a.cancel,
 		Error: a.workerError, Purge: a.purge, Running: a.running, Promote: a.promote, KeepReceipt: a.keepReceipt,
@@ -262,9 +260,10 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 	a.workerError = queueing.WorkerError(string(protocol.BytesTag(&req.UnknownTags, tagged.WorkerError)))
 	a.unseen = protocol.HasTag(&req.UnknownTags, tagged.Return)
 	a.keepReceipt = protocol.HasTag(&req.UnknownTags, tagged.KeepReceipt)
-	if err := a.readOperation(&req.UnknownTags); err != nil {
-		return nil, nil, err
-	}
+	a.running = protocol.HasTag(&req.UnknownTags, tagged.CancelRunning)
+	a.cancel = protocol.HasTag(&req.UnknownTags, tagged.Cancel) || a.running
+	a.promote = protocol.HasTag(&req.UnknownTags, tagged.Promote)
+	a.purge = protocol.HasTag(&req.UnknownTags, tagged.Purge)
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {
@@ -287,22 +286,6 @@ func (b *Broker) beginAcknowledge(r *Request, req *kmsg.ShareAcknowledgeRequest)
 	return a, session, err
 }
 
-// readOperation reads the tagged fields that ask for something else than acknowledgements.
-func (a *acknowledging) readOperation(tags *kmsg.Tags) (err error) {
-	has := func(tag uint32, what string, level int16) bool {
-		asked := protocol.HasTag(tags, tag)
-		if asked && a.broker.Metadata.Image().Feature(metadata.FeatureQueue) < level {
-			err = fmt.Errorf("%w: %s needs level %d of %s", kerr.UnsupportedVersion, what, level, metadata.FeatureQueue)
-		}
-		return asked
-	}
-	a.running = has(tagged.CancelRunning, "cancelling a running job", queueing.MarksLevel)
-	a.cancel = has(tagged.Cancel, "cancelling", metadata.JobsLevel) || a.running
-	a.promote = has(tagged.Promote, "promoting", queueing.MarksLevel)
-	a.purge = has(tagged.Purge, "purging", metadata.RoutingLevel)
-	return err
-}
-
 // answer fills in the outcome of each partition.
 func (a *acknowledging) answer(resp *kmsg.ShareAcknowledgeResponse) {
 	who := leaders{broker: a.broker, origin: a.origin}
@@ -322,9 +305,7 @@ func (a *acknowledging) answer(resp *kmsg.ShareAcknowledgeResponse) {
 		kafkaerr.SetReason(&rp.UnknownTags, rp.ErrorCode, p.err)
 		rp.CurrentLeader.LeaderID, rp.CurrentLeader.LeaderEpoch = -1, -1
 		if a.purge && p.change != nil && p.err == nil {
-			if records, ok := p.replica.purged(p.change); ok {
-				protocol.SetCountTag(&rp.UnknownTags, tagged.Purge, records)
-			}
+			protocol.SetCountTag(&rp.UnknownTags, tagged.Purge, p.change.Purged())
 		}
 		if isNotLeader(rp.ErrorCode) {
 			rp.CurrentLeader.LeaderID, rp.CurrentLeader.LeaderEpoch = who.otherLeader(p.topicID, p.Partition)

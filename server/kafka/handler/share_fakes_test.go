@@ -187,6 +187,8 @@ type fakeChange struct {
 	err  error
 }
 
+func (fakeChange) Purged() int64 { return 0 }
+
 func (c fakeChange) Wait(ctx context.Context) error {
 	if err := durable(ctx, c.hold); err != nil {
 		return err
@@ -300,26 +302,20 @@ func (r *fakeReplica) shareWatching() int {
 	return len(r.shares.waiters)
 }
 
-func (r *fakeReplica) followedBacklog(string) int64 { return r.shares.followed }
+func (r *fakeReplica) FollowedBacklog(string) int64 { return r.shares.followed }
 
-func (*fakeReplica) shareUrgent(string) bool { return false }
+func (*fakeReplica) ShareUrgent(string) bool { return false }
 
-func (*fakeReplica) acquired(a ShareAcquiring) []share.Acquisition {
-	return a.(*fakeAcquiring).Acquired()
-}
+func (r *fakeReplica) Inspector() QueueInspector { return r }
 
-func (*fakeReplica) purged(ShareChange) (int64, bool) { return 0, true }
-
-func (r *fakeReplica) inspector() queueInspector { return r }
-
-func (*fakeReplica) writeMirror(mirroring.Write, []byte) (Append, error) {
+func (*fakeReplica) WriteMirror(mirroring.Write, []byte) (Append, error) {
 	return nil, kerr.PolicyViolation
 }
 
-func (*fakeReplica) mirrorState() (mirroring.State, error) { return mirroring.State{}, nil }
+func (*fakeReplica) MirrorState() (mirroring.State, error) { return mirroring.State{}, nil }
 
 func (*fakeReplica) LastTick(int64) (time.Time, bool) { return time.Time{}, true }
 
-func (*fakeReplica) states(queueing.StateQuery) (queueing.States, error) {
+func (*fakeReplica) States(queueing.StateQuery) (queueing.States, error) {
 	return queueing.States{}, nil
 }

@@ -55,7 +55,7 @@ type shareFetched struct {
 	metadata.TopicPartition // with the topic id that clients use
 
 	topicID   metadata.TopicID // the topic's id in the cluster
-	replica   completeReplica  // nil: not on this broker
+	replica   Replica          // nil: not on this broker
 	acquiring ShareAcquiring   // nil: no records were acquired
 	response  protocol.ShareFetchPartition
 	records   []byte
@@ -184,7 +184,7 @@ func (f *shareFetching) wantsRecords() bool { return f.req.MaxRecords > 0 && f.m
 // acquireOrWait acquires records, or waits until some may be available. It returns true when the
 // request can be answered, with or without records.
 func (f *shareFetching) acquireOrWait(waiting context.Context, timeout <-chan time.Time) (done bool) {
-	w := f.broker.partitions.newShareWaiter(int64(f.minBytes), f.context.idleSince)
+	w := f.broker.Partitions.NewWaitingFetch(int64(f.minBytes), f.context.idleSince)
 	f.findReplicas(waiting)
 	// Watching begins before acquire, so that no record that becomes available after it is missed.
 	for i := range f.results {
@@ -223,7 +223,7 @@ const (
 
 // park waits until it is worth trying again. Meanwhile a partition may hand records directly to the
 // request; collectHandOff returns them.
-func (f *shareFetching) park(waiting context.Context, timeout <-chan time.Time, w Waiter) parked {
+func (f *shareFetching) park(waiting context.Context, timeout <-chan time.Time, w WaitingFetch) parked {
 	f.work.pause()
 	defer f.work.resume()
 	reason := parkedGone

@@ -96,7 +96,7 @@ func (f *shareFetching) noteUnsent(p *shareFetched) {
 	if p.acquiring == nil || !share.Detached(f.member) {
 		return
 	}
-	for _, a := range p.replica.acquired(p.acquiring) {
+	for _, a := range p.acquiring.Acquired() {
 		p.response.Unsent = append(p.response.Unsent, protocol.AcquiredRecords{
 			FirstOffset: int64(a.First), LastOffset: int64(a.Last), DeliveryCount: a.DeliveryCount,
 		})

@@ -49,7 +49,7 @@ func (rr *shareRoundRobin) order(group string, results []shareFetched) []int {
 	urgent := make([]bool, len(results))
 	for i := range results {
 		r := results[i].replica
-		order[i], urgent[i] = i, r != nil && r.shareUrgent(group)
+		order[i], urgent[i] = i, r != nil && r.ShareUrgent(group)
 	}
 	hash, ranks := xxhash.Sum64String(group), make([]uint64, len(results))
 	rr.mu.Lock()

@@ -21,9 +21,9 @@ func TestNewShareSessionsGoRoundThePartitions(t *testing.T) {
 	}
 }
 
-type urgentReplica struct{ completeReplica }
+type urgentReplica struct{ Replica }
 
-func (urgentReplica) shareUrgent(string) bool { return true }
+func (urgentReplica) ShareUrgent(string) bool { return true }
 
 func TestUrgentPartitionsComeFirstButNotAlways(t *testing.T) {
 	var turns shareRoundRobin

@@ -52,8 +52,8 @@ func (f *shareFetching) followedBacklog() (version int64) {
 			continue // findReplicas reports it
 		}
 		for number := range t.Partitions {
-			if r, err := f.broker.partitions.find(t.ID, int32(number)); err == nil {
-				version += r.followedBacklog(f.group)
+			if r, err := f.broker.Partitions.Get(t.ID, int32(number)); err == nil {
+				version += r.FollowedBacklog(f.group)
 			}
 		}
 	}

@@ -174,14 +174,9 @@ const (
 	maxAcceptPause = time.Second
 )
 
-// Serve accepts plaintext connections from ln without authentication. See ServeSecure.
-//
-// Deprecated: use ServeSecure with a zero Security.
-func (l *Listener) Serve(ln net.Listener) error { return l.ServeSecure(ln, Security{}) }
-
-// ServeSecure accepts connections from ln until Shutdown closes it, and then returns nil. It returns
+// Serve accepts connections from ln until Shutdown closes it, and then returns nil. It returns
 // an error if ln can accept no more. It may be called for several sockets at once.
-func (l *Listener) ServeSecure(ln net.Listener, security Security) error {
+func (l *Listener) Serve(ln net.Listener, security Security) error {
 	if !l.track(ln) {
 		return ln.Close()
 	}

@@ -32,6 +32,8 @@ import (
 // fakeBroker is a broker with one topic, "t", with one partition, behind a real listener on
 // loopback.
 type fakeBroker struct {
+	handler.Replica // nil: the tests call none of its other methods
+
 	handler.OffsetsTopic // not used
 	image                *metadata.Image
 	file                 vfs.File // content of all fetch responses
@@ -70,12 +72,8 @@ func (b *fakeBroker) Alive(raft.NodeID) bool { return true }
 func (*fakeBroker) InService(raft.NodeID, metadata.TopicID, int32) bool { return true }
 func (*fakeBroker) InSync(raft.NodeID, metadata.TopicID, int32) bool    { return true }
 func (b *fakeBroker) Controller() raft.NodeID                           { return 1 }
-func (b *fakeBroker) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
+func (b *fakeBroker) Do(context.Context, acl.Principal, kmsg.Request) (kmsg.Response, error) {
 	return nil, errors.New("no controller")
-}
-
-func (b *fakeBroker) DoFor(ctx context.Context, _ acl.Principal, req kmsg.Request) (kmsg.Response, error) {
-	return b.Do(ctx, req)
 }
 
 func (b *fakeBroker) Handle(ctx context.Context, _ handler.Client, req kmsg.Request) kmsg.Response {
@@ -93,7 +91,7 @@ func (b *fakeBroker) NewWaiter(int64, bool) handler.Waiter                 { ret
 
 func (b *fakeBroker) ResetWaiter(handler.Waiter, int64, bool) {}
 
-func (b *fakeBroker) NewWaitingFetch(int64) handler.Waiter { return make(fakeWaiter) }
+func (b *fakeBroker) NewWaitingFetch(int64, time.Time) handler.WaitingFetch { return make(fakeWaiter) }
 
 type fakeWaiter chan struct{}
 
@@ -101,9 +99,6 @@ func (w fakeWaiter) C() <-chan struct{}         { return w }
 func (w fakeWaiter) Wake()                      {}
 func (w fakeWaiter) Offer(delivery.AcquireArgs) {}
 func (w fakeWaiter) Withdraw()                  {}
-
-func (b *fakeBroker) ShareHanded(handler.Waiter) handler.ShareAcquiring  { return nil }
-func (b *fakeBroker) ShareReturn(string, string, handler.ShareAcquiring) {}
 
 func (b *fakeBroker) Changes() *atomic.Uint64          { return nil }
 func (b *fakeBroker) Watch(handler.Waiter, log.Offset) { b.onWatch() }
@@ -118,7 +113,7 @@ func (b *fakeBroker) KnowsProducer(int64) bool                                  
 func (b *fakeBroker) Producers() []partition.ProducerState                       { return nil }
 func (b *fakeBroker) HasUpTo(raft.NodeID, log.Offset) bool                       { return false }
 
-func (b *fakeBroker) Produce(batch batch.Batch, _ *partition.Verification) (handler.Append, error) {
+func (b *fakeBroker) Produce(_ partition.Sender, batch batch.Batch, _ *partition.Verification) (handler.Append, error) {
 	a := &fakeAppend{broker: b, batch: batch, sum: crc32.ChecksumIEEE(batch), done: make(chan struct{})}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -267,7 +262,7 @@ func serveSecure(t testing.TB, b *fakeBroker, security Security, change func(*Li
 		t.Fatal(err)
 	}
 	served := make(chan error, 1)
-	go func() { served <- l.ServeSecure(ln, security) }()
+	go func() { served <- l.Serve(ln, security) }()
 	t.Cleanup(func() {
 		b.letGo()
 		if err := l.Shutdown(context.Background()); err != nil {
@@ -409,3 +404,6 @@ func shareFetchRequest(member string, maxWait int32) *kmsg.ShareFetchRequest {
 }
 
 func versionsRequest() *kmsg.ApiVersionsRequest { return kmsg.NewPtrApiVersionsRequest() }
+
+func (*fakeBroker) ShareHanded(handler.Waiter) handler.ShareAcquiring { return nil }
+func (*fakeBroker) ShareUrgent(string) bool                           { return false }

@@ -566,7 +566,7 @@ func TestServeAfterShutdown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Serve(ln); err != nil {
+	if err := l.Serve(ln, Security{}); err != nil {
 		t.Errorf("got %v", err)
 	}
 	if _, err := ln.Accept(); !errors.Is(err, net.ErrClosed) {

@@ -15,6 +15,7 @@ import (
 	"balsa/raft"
 	"balsa/server/config"
 	"balsa/server/metadata"
+	"balsa/server/node/peer/peertest"
 	"balsa/server/partition"
 	"balsa/server/queue/share"
 )
@@ -34,7 +35,8 @@ func newQueue(t *testing.T, files *log.OpenFiles) (*partition.Manager, *partitio
 	host, err := raft.NewHost(raft.HostConfig{Node: 1, Dir: t.TempDir(), Logger: logger})
 	must(t, err)
 	m, err := partition.NewManager(partition.ManagerConfig{
-		Node: 1, Dir: "data", FS: vfs.NewMem(), OpenFiles: files, Syncer: raft.NewSyncer(1), Host: host,
+		Peers: new(peertest.Network).Node(1),
+		Node:  1, Dir: "data", FS: vfs.NewMem(), OpenFiles: files, Syncer: raft.NewSyncer(1), Host: host,
 		Resolver: metadata.NewResolver(&c), Logger: logger, Now: time.Now, RetentionCheck: time.Minute,
 	})
 	must(t, err)
@@ -53,7 +55,7 @@ func newQueue(t *testing.T, files *log.OpenFiles) (*partition.Manager, *partitio
 		record := batch.Record{Key: []byte("k"), Value: make([]byte, 1000), Timestamp: time.Now().UnixMilli()}
 		b, err := batch.BuildRecords([]batch.Record{record}, batch.BuildOptions{})
 		must(t, err)
-		appended, err := p.Produce(b, nil)
+		appended, err := p.Produce(partition.Sender{}, b, nil)
 		must(t, err)
 		_, err = appended.Wait(t.Context())
 		must(t, err)

@@ -2,7 +2,6 @@ package nodes
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -60,7 +59,6 @@ func NewReporter(c Config) *Reporter {
 		r.table.changeRow(from, func(known *row) { known.record(theirs, time.Now()) })
 		return r.reportFor(from, true), nil
 	})
-	r.serve05()
 	return r
 }
 
@@ -161,16 +159,12 @@ func (r *Reporter) reportFor(node raft.NodeID, isAnswer bool) Report {
 func (r *Reporter) exchange(ctx context.Context, node raft.NodeID) {
 	own, began := r.reportFor(node, false), time.Now()
 	theirs, err := peer.Call(ctx, r.config.Peers, node, reportService, own)
-	record := func(known *row) { known.record(theirs, time.Now()) }
-	if errors.Is(err, peer.ErrNoService) {
-		record, err = r.exchange05(ctx, node, &own)
-	}
 	now := time.Now()
 	if err != nil || now.Sub(began) >= reportAge { // this process was paused, so the answer may be old
 		return
 	}
 	r.table.changeRow(node, func(known *row) {
-		record(known)
+		known.record(theirs, now)
 		if known.clock, known.answered = (time.Time{}), now; theirs.Clock != 0 {
 			known.clock = time.UnixMilli(theirs.Clock)
 		}

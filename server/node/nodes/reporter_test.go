@@ -130,28 +130,19 @@ func messages() []messagetest.Example {
 				Hears: []heard{{2, 5}}, Clock: 1000, Replicas: Replicas{out, notLed}, Has: version{6, 7},
 			},
 		},
-		{
-			Name: "outages",
-			Hex:  "1000000000000000000000000000000301010203000000000000000000000000ff0000000700000009",
-			Message: &outages05{
-				numbered05{1 << 60, 3},
-				map[raft.GroupID]log.Epoch{{Topic: [16]byte{1, 2, 3, 15: 0xff}, Partition: 7}: 9},
-			},
-		},
 	}
 }
 
 func TestMessages(t *testing.T) {
 	messagetest.Golden(t, messages())
 	messagetest.Garbage(t, map[wire.Message][]string{
-		new(Report):    {"", "01", "02100000000000000003", "01100000000000000003010440000000ff"},
-		new(outages05): {"", "1000000000000000", "10000000000000000000000000000003"},
+		new(Report): {"", "01", "02100000000000000003", "01100000000000000003010440000000ff"},
 	})
 }
 
 func TestReportOfALaterReleaseIsRead(t *testing.T) {
 	var read Report
-	err := peer.Decode(append(peer.Encode(&Report{Clock: 7}), "another field"...), &read)
+	err := peer.Decode(append(peer.Encode(&Report{Clock: 7, WrongClock: true}), "another field"...), &read)
 	if err != nil || read.Clock != 7 {
 		t.Errorf("read %+v: %v", read, err)
 	}

@@ -67,8 +67,6 @@ type row struct {
 	unheard time.Duration // for which its link has been silent
 	absent  time.Duration // for which no node has heard it, as far as this one knows
 	history history
-
-	last05 numbered05
 }
 
 // history has the recent failures of a node, as this process has seen them.

@@ -54,9 +54,8 @@ func (t *Transport) Offer() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.offered = true
-	// The numbers with envelopes come first, or release 0.5 would stop sending envelopes to this process.
-	for _, service := range slices.Backward(slices.Sorted(maps.Keys(t.handlers))) {
-		t.direct.Handle(service, t.handlers[service])
+	for service, f := range t.handlers {
+		t.direct.Handle(service, f)
 	}
 	t.reportServices()
 }
@@ -109,7 +108,7 @@ func (t *Transport) deliver(ctx context.Context, _ raft.NodeID, c relayedCall) (
 	f := t.handlers[c.service]
 	t.mu.Unlock()
 	if f == nil || !peer.MayRelay(c.service) {
-		return relayedResponse{}, noService05(c.service, t.Node())
+		return relayedResponse{lost: true}, nil
 	}
 	payload, err := f(ctx, c.node, c.payload)
 	return relayedResponse{payload: payload}, err

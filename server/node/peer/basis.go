@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"balsa/internal/extension"
 	"balsa/log"
 	"balsa/raft"
 )
@@ -77,6 +76,13 @@ func (staleError) Unwrap() error   { return ErrNotKnown }
 
 func stalef(format string, args ...any) error { return staleError(fmt.Sprintf(format, args...)) }
 
+// Versioned is a request that decides which version of the metadata its call requires.
+type Versioned interface {
+	// RequiredMetadata gets the caller's version. A starting broker needs that in any case, because its
+	// own may be of any age.
+	RequiredMetadata(callers uint64) uint64
+}
+
 // admit returns a staleError if this broker must not answer a call.
 func (p *Peers) admit(ctx context.Context, service uint8, from raft.NodeID, call basis, request any) error {
 	if p.state == nil {
@@ -84,7 +90,7 @@ func (p *Peers) admit(ctx context.Context, service uint8, from raft.NodeID, call
 	}
 	if requires(service, callersMetadata) {
 		version := call.metadata
-		if v, ok := request.(extension.Versioned); ok {
+		if v, ok := request.(Versioned); ok {
 			version = v.RequiredMetadata(version)
 		}
 		if !p.state.Started() {

@@ -85,7 +85,7 @@ func TestStaleCallsAndAnswers(t *testing.T) {
 			callee.version.Store(6)
 			time.AfterFunc(time.Second, func() { callee.version.Store(7) })
 		}, answered},
-		{"the answer of an ended process", peer.Outages, restarts, dropped},
+		{"the answer of an ended process", peer.Leaders, restarts, dropped},
 		{"the write of an ended process", peer.Requests, restarts, answered},
 		{"the leader", peer.Quorum, func(_, _ *broker) {}, answered},
 		{"a follower", peer.Quorum, func(_, callee *broker) { callee.leadership = led(1, 5) }, refused},
@@ -132,12 +132,12 @@ func TestCallOfAnEndedProcess(t *testing.T) {
 	ended, callee := startBroker(&network, 1), startBroker(&network, 2)
 	successor := startBroker(&network, 1)
 	successor.processes[1]++
-	callee.serve(peer.Outages)
-	if !ended.call(t, peer.Outages) || !successor.call(t, peer.Outages) {
+	callee.serve(peer.Leaders)
+	if !ended.call(t, peer.Leaders) || !successor.call(t, peer.Leaders) {
 		t.Error("refused before the link has changed")
 	}
 	callee.processes[1]++
-	if ended.call(t, peer.Outages) || !successor.call(t, peer.Outages) {
+	if ended.call(t, peer.Leaders) || !successor.call(t, peer.Leaders) {
 		t.Error("the ended process is admitted, or its successor is not")
 	}
 }

@@ -46,10 +46,7 @@ func TestACallAllocatesNoCopyOfItsRequest(t *testing.T) {
 func TestASmallCallHoldsNoLargeBuffer(t *testing.T) {
 	const service, size = peer.Service[blob, peer.Empty](peer.Push), 1 << 20
 	var held int
-	transport := peer.CallFunc(func(_ context.Context, _ raft.NodeID, _ uint8, payload []byte) ([]byte, error) {
-		held = cap(payload)
-		return nil, raft.ErrUnreachable
-	})
+	transport := capacityOf{held: &held}
 	caller := peer.NewWithState(transport, peer.State{
 		Process:    func(raft.NodeID) uint64 { return 0 },
 		Leadership: func() raft.Leadership { return raft.Leadership{} },
@@ -66,4 +63,17 @@ func TestASmallCallHoldsNoLargeBuffer(t *testing.T) {
 			t.Fatalf("a call with one byte holds %d", held)
 		}
 	}
+}
+
+// capacityOf is a transport that notes the capacity of each payload.
+type capacityOf struct {
+	peer.Transport
+	held *int
+}
+
+func (capacityOf) Node() raft.NodeID { return 1 }
+
+func (c capacityOf) Call(_ context.Context, _ raft.NodeID, _ uint8, payload []byte) ([]byte, error) {
+	*c.held = cap(payload)
+	return nil, raft.ErrUnreachable
 }

@@ -20,13 +20,6 @@ type Dialer struct {
 	Connect platform.Dial
 }
 
-// Dial is Dialer.Dial on the operating system's network.
-//
-// Deprecated: use Dialer.Dial.
-func (t *TLS) Dial(ctx context.Context, address string, node raft.NodeID) (net.Conn, error) {
-	return Dialer{TLS: t}.Dial(ctx, address, node)
-}
-
 // Dial connects to the peer port of a broker. node is raft.NoNode if only the address is known.
 func (d Dialer) Dial(ctx context.Context, address string, node raft.NodeID) (net.Conn, error) {
 	t := d.TLS

@@ -53,13 +53,7 @@ func (p *Peers) register(service uint8, serve func(call basis) raft.Service) {
 	}
 }
 
-// CallEncoded is raft.Host.Call with a basis, for packages that have their own Peers. The error
-// wraps ErrNotKnown if the call or the answer is stale.
-func (p *Peers) CallEncoded(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
-	return p.call(ctx, to, service, (*encoded)(&payload))
-}
-
-// call is CallEncoded for a request that is not encoded yet.
+// call is raft.Host.Call with a basis. The error wraps ErrNotKnown if the call or the answer is stale.
 func (p *Peers) call(ctx context.Context, to raft.NodeID, service uint8, request wire.Message) ([]byte, error) {
 	if p.state == nil {
 		return p.transport.Call(ctx, to, service, Encode(request))

@@ -91,7 +91,7 @@ func TestCallsOverAHurtNetwork(t *testing.T) {
 	host, err := raft.NewHost(raft.HostConfig{
 		Node: 2, Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		Dial: func(ctx context.Context, node raft.NodeID, _ int) (net.Conn, error) {
-			return caller.Dial(ctx, proxy.Addr().String(), node)
+			return (Dialer{TLS: caller}).Dial(ctx, proxy.Addr().String(), node)
 		},
 	})
 	if err != nil {

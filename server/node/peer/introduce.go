@@ -9,15 +9,6 @@ import (
 	"balsa/raft"
 )
 
-// Introduce is CallAddress on the operating system's network. t may be nil.
-//
-// Deprecated: use CallAddress.
-func Introduce[Q, A any, PQ message[Q], PA message[A]](
-	ctx context.Context, t *TLS, address string, from raft.NodeID, s Service[Q, A], request Q,
-) (answer A, err error) {
-	return CallAddress[Q, A, PQ, PA](ctx, Dialer{TLS: t}, address, from, s, request)
-}
-
 // byAddress says whether a broker also offers a service to callers that are not connected to it:
 // joining nodes, refused nodes and commands. Their calls have no basis.
 func byAddress(service uint8) bool {

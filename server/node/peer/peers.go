@@ -23,20 +23,6 @@ type Transport interface {
 	Handle(service uint8, f raft.Service)
 }
 
-// CallFunc is the type of raft.Host.Call. As a Transport it makes calls, but answers none.
-type CallFunc func(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error)
-
-// Node returns raft.NoNode. So calls to the own node are encoded like all others.
-func (CallFunc) Node() raft.NodeID { return raft.NoNode }
-
-// Handle does nothing.
-func (CallFunc) Handle(uint8, raft.Service) {}
-
-// Call implements Transport.
-func (c CallFunc) Call(ctx context.Context, to raft.NodeID, service uint8, payload []byte) ([]byte, error) {
-	return c(ctx, to, service, payload)
-}
-
 // Peers makes calls to the brokers of the cluster, and answers theirs. All functions on it are safe
 // for concurrent use.
 type Peers struct {
@@ -77,8 +63,7 @@ func (p *Peers) Counts() []Count {
 	return counts
 }
 
-// New returns a Peers that neither sends nor compares a basis. Its transport may do so, see
-// CallEncoded.
+// New returns a Peers that neither sends nor compares a basis.
 func New(t Transport, logger *slog.Logger) *Peers {
 	return &Peers{transport: t, logger: logger, handlers: map[uint8]any{}}
 }
@@ -120,14 +105,6 @@ func Handle[Q, A any, PQ message[Q], PA message[A]](
 	p.handlers[uint8(s)] = checked(basis{})
 	p.mu.Unlock()
 	p.register(uint8(s), func(call basis) raft.Service { return Encoded[Q, A, PQ, PA](s, checked(call)) })
-}
-
-// HandleEncoded is Handle for a handler from Encoded.
-func (p *Peers) HandleEncoded(service uint8, answer raft.Service) {
-	s := Service[encoded, encoded](service)
-	Handle(p, s, func(ctx context.Context, from raft.NodeID, r encoded) (encoded, error) {
-		return answer(ctx, from, r)
-	})
 }
 
 // encoded is a message of any type.

@@ -10,13 +10,12 @@ import (
 type Service[Q, A any] uint8
 
 // The services of a broker. The numbers are sent to other brokers, so they never change, and the
-// number of a removed service is not used again. 0 and 255 belong to package raft. 5, 8, 9, 22 and 60
-// are retired. Numbers stay below 127, see enveloped.
+// number of a removed service is not used again. 0 and 255 belong to package raft. 4, 5, 8, 9, 20, 22, 27,
+// 42 and 60 are retired. Numbers stay below 127, see enveloped.
 const (
 	Controller   = 1  // runs a controller request on the leader of the metadata
 	Leaders      = 2  // announces the partitions that a broker leads, or asks for them
 	Metadata     = 3  // waits until a broker has a version of the metadata
-	Outages      = 4  // exchanges the replicas that are out of service, with release 0.5
 	Elections    = 6  // hands partitions over to their preferred leaders
 	Quorum       = 7  // describes the metadata group
 	Markers      = 10 // writes transaction markers
@@ -31,7 +30,6 @@ const (
 	Extents      = 19 // tells which offsets the partitions have that a broker leads
 	InSync       = 21 // tells which followers are behind a broker, and confirms that others have caught up
 	ReadIndex    = 26 // tells the controller's version of the metadata, confirmed by a majority
-	Hearsay      = 27 // tells whom a broker hears, and what they lead, while release 0.5 runs
 	Relay        = 28 // passes a call on to a broker that the caller does not reach
 	Relayed      = 29 // answers a call that was passed on
 	Logouts      = 30 // reports the logout of a session of the console, or asks for one
@@ -47,8 +45,7 @@ const (
 	Replies = 40 // passes direct replies of AMQP to their requesters
 	Holders = 41 // tells whether a connection or a consumer of AMQP still exists
 
-	Health = 42 // exchanges the conditions of two brokers' disks, with release 0.5
-	SQS    = 43 // answers a request of an SQS client that a withdrawn broker has forwarded
+	SQS = 43 // answers a request of an SQS client that a withdrawn broker has forwarded
 
 	Recover      = 44 // plans or carries out a recovery from a lost majority
 	RecoveryStep = 45 // takes one step of it
@@ -72,11 +69,6 @@ const (
 	Process = 62 // tells the controller a broker's settings, and whether it holds the upgrade back
 )
 
-// Laggards is the number of a service that no broker offers.
-//
-// Deprecated: use InSync.
-const Laggards = 20
-
 // rules are the limits and the requirements of a service's calls. Both sides apply them.
 type rules struct {
 	name     string
@@ -95,7 +87,6 @@ var services = [...]rules{
 	Controller:   {"Controller", 30 * time.Second, whole, fenced},
 	Leaders:      {"Leaders", 2 * time.Second, lists, liveProcess},
 	Metadata:     {"Metadata", 2 * time.Second, small, callersMetadata},
-	Outages:      {"Outages", 2 * time.Second, lists, liveProcess},
 	Elections:    {"Elections", time.Minute, lists, callersMetadata},
 	Quorum:       {"Quorum", 2 * time.Second, small, liveProcess | metadataLeader},
 	Markers:      {"Markers", 5 * time.Second, small, fenced},
@@ -110,7 +101,6 @@ var services = [...]rules{
 	Extents:      {"Extents", time.Second, small, liveProcess},
 	InSync:       {"InSync", time.Second, lists, liveProcess},
 	ReadIndex:    {"ReadIndex", 3 * time.Second, small, fenced},
-	Hearsay:      {"Hearsay", time.Second, small, liveProcess},
 	Relay:        {"Relay", 5 * time.Minute, whole, fenced},
 	Relayed:      {"Relayed", 5 * time.Minute, whole, fenced},
 	Logouts:      {"Logouts", time.Second, small, fenced},
@@ -126,8 +116,7 @@ var services = [...]rules{
 	Replies: {"Replies", time.Minute, lists, fenced},
 	Holders: {"Holders", time.Second, small, liveProcess},
 
-	Health: {"Health", time.Second, small, liveProcess},
-	SQS:    {"SQS", time.Minute, lists, fenced},
+	SQS: {"SQS", time.Minute, lists, fenced},
 
 	Recover:      {"Recover", time.Hour, small, fenced},
 	RecoveryStep: {"RecoveryStep", 10 * time.Minute, lists, fenced},

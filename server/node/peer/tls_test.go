@@ -201,7 +201,7 @@ func TestCallersProveWhoTheyAre(t *testing.T) {
 			{"another authority's", `was signed by "CN=theirs", which is not in the peer-tls-ca`, newTLS(t, true, other.issue(t, -day, day, "balsa://broker/2"), ca.file(t), &logged)},
 			{"none, and no TLS", "the connection is not encrypted: set peer-tls", plain},
 		} {
-			_, err := Introduce(t.Context(), c.caller, address, 2, echo, Errors{nil})
+			_, err := CallAddress(t.Context(), Dialer{TLS: c.caller}, address, 2, echo, Errors{nil})
 			if !required || c.refused == "" {
 				if err != nil {
 					t.Errorf("required %t, %s: %v", required, c.name, err)
@@ -233,14 +233,14 @@ func TestServersProveWhoTheyAre(t *testing.T) {
 			server = newTLS(t, false, c.certificate, ca.file(t), &logged)
 		}
 		address := listen(t, server, &logged)
-		nc, err := caller.Dial(t.Context(), address, 1)
+		nc, err := (Dialer{TLS: caller}).Dial(t.Context(), address, 1)
 		if err == nil {
 			_ = nc.Close()
 		}
 		if (err == nil) != (c.refused == "") || err != nil && !strings.Contains(err.Error(), c.refused) {
 			t.Errorf("%v, want %q", err, c.refused)
 		}
-		if _, err := Introduce(t.Context(), lenient, address, 2, echo, Errors{nil}); err != nil {
+		if _, err := CallAddress(t.Context(), Dialer{TLS: lenient}, address, 2, echo, Errors{nil}); err != nil {
 			t.Errorf("while TLS is optional: %v", err)
 		}
 	}

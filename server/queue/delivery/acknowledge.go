@@ -33,7 +33,7 @@ type AcknowledgeArgs struct {
 	Error string
 	// Running lets Cancel take a record in flight, which then gets no further delivery.
 	Running bool
-	// Promote ends the delay of the first offset in Acks. It needs share.Policy.Marks.
+	// Promote ends the delay of the first offset in Acks.
 	Promote bool
 	// KeepReceipt is that of share.AcknowledgeArgs.
 	KeepReceipt bool

@@ -48,10 +48,6 @@ type Records struct {
 // Delivery has records that were acquired for a member. The decision may not be committed yet.
 type Delivery struct {
 	Decision
-	// ShareChange is a copy of Decision. Only the deprecated methods of partition.Partition set it.
-	//
-	// Deprecated: use Decision.
-	ShareChange Decision
 
 	records Records
 	count   int                    // of records

@@ -50,18 +50,19 @@ func (e *Engine) changeRecord(a *AcknowledgeArgs, offset log.Offset) (*Decision,
 	switch s.leader.At(offset).State {
 	case share.Available:
 	case share.Acquired:
-		if !a.Running || !s.policy.Marks {
+		if !a.Running {
 			return nil, refuseCancel(kafkaerr.MessageInFlight, "the message at offset %d is in flight", offset)
 		}
 	default:
 		return nil, refuseCancel(kafkaerr.MessageDone, "the message at offset %d is done or cancelled already", offset)
 	}
-	if a.Promote {
+	switch {
+	case a.Promote:
 		e.promote(s, offset)
-	} else {
-		policy := s.policy
-		policy.Marks = policy.Marks && e.IsQueue() // the groups of a stream are independent
-		e.propose(s, s.leader.Cancel(offset, policy))
+	case e.IsQueue():
+		e.propose(s, s.leader.Cancel(offset))
+	default: // no mark, because the groups of a stream are independent
+		e.propose(s, s.leader.Skip([]share.Range{{First: offset, Last: offset}}))
 	}
 	e.wakeNextFetch(s) // for this record, or for the next one of its key
 	return s.decisionsInFlight(), nil

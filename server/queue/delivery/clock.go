@@ -8,6 +8,7 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/log"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/queue/share"
 )
 
@@ -97,7 +98,7 @@ func (e *Engine) followAgreement(s *sharePartition, now time.Time) {
 // boundDeadlines shortens the locks, delays and charges that an earlier leader has stored while its
 // clock was far ahead. The caller holds e.mu.
 func (e *Engine) boundDeadlines(s *sharePartition, now time.Time) {
-	ms, latestLock, latestDelay := now.UnixMilli(), now.Add(maxLock).UnixMilli(), now.Add(e.longestDelay()).UnixMilli()
+	ms, latestLock, latestDelay := now.UnixMilli(), now.Add(maxLock).UnixMilli(), now.Add(queueing.MaxDelay).UnixMilli()
 	// A long delay may be right. It can be wrong only if its record seems to come from the future.
 	longDelays := sync.OnceValue(func() map[log.Offset]int64 {
 		var suspects readSpan

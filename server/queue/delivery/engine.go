@@ -44,8 +44,6 @@ type Config struct {
 	Logger           *slog.Logger
 	// Turns runs costly filters. The Engines of a node share it. If it is nil, the Engine has its own.
 	Turns *Turns
-	// JobsLevel says whether all brokers have level 3 of queue.version. nil: they have not.
-	JobsLevel func() bool
 	// ReceivedBefore returns the offset of the first record that was received at a time in ms since
 	// 1970, or later. If it is nil, a new leader reads all records with long delays.
 	ReceivedBefore func(ms int64) log.Offset
@@ -130,8 +128,6 @@ func New(life context.Context, c Config) *Engine {
 	e.Restore(Snapshot{})
 	return e
 }
-
-func (e *Engine) jobsLevel() bool { return e.JobsLevel != nil && e.JobsLevel() }
 
 // Close waits for the work in the background, whose context has ended, and wakes all fetches.
 func (e *Engine) Close() {

@@ -155,7 +155,6 @@ func TestARecordThatWasHandedOverCountsAsInFlight(t *testing.T) {
 func TestAReturnedDeliveryCostsNoRate(t *testing.T) {
 	for _, failover := range []bool{false, true} {
 		f := newFixture(t)
-		f.config.Policy.KeepFirst = true
 		f.limit(keylimit.ConfigRate + "=1/1h")
 		f.write(nil, message("a", ""), message("a", ""))
 		d, err := f.engine.Acquire(args("m", 9))

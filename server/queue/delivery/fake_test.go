@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -29,9 +30,11 @@ type fakeLog struct {
 	engine *Engine
 	read   atomic.Int64 // bytes
 
-	mu        sync.Mutex
-	term      raft.Leadership
+	termMu    sync.Mutex      // lets Engine.Apply ask for the leadership during a commit
+	term      raft.Leadership // changes under both mutexes
 	following bool
+
+	mu        sync.Mutex
 	holding   bool
 	held      []*fakeProposal
 	committed log.Offset // the high watermark while holding
@@ -66,8 +69,8 @@ func (p *fakeProposal) Wait(ctx context.Context) error {
 }
 
 func (l *fakeLog) Leadership() (raft.Leadership, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.termMu.Lock()
+	defer l.termMu.Unlock()
 	if l.following {
 		return l.term, kerr.NotLeaderForPartition
 	}
@@ -153,7 +156,9 @@ func (l *fakeLog) release() {
 func (l *fakeLog) elect() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.termMu.Lock()
 	l.term.Epoch++
+	l.termMu.Unlock()
 	for _, p := range l.held {
 		p.err = kerr.NotLeaderForPartition
 		close(p.done)
@@ -193,7 +198,7 @@ func newFixture(t testing.TB) *fixture {
 			f.letters = append(f.letters, records...)
 			return len(records), nil
 		},
-		JobsLevel: func() bool { return true }, Now: f.clock, Logger: slog.New(slog.DiscardHandler),
+		Now: f.clock, Logger: slog.New(slog.DiscardHandler),
 	})
 	f.log.engine = f.engine
 	t.Cleanup(func() {
@@ -384,7 +389,7 @@ func withHeader(r batch.Record, name, value string) batch.Record {
 // snapshot returns the replicated state as a restart would read it.
 func (f *fixture) snapshot() Snapshot {
 	f.t.Helper()
-	s, err := DecodeSnapshot(&wire.Decoder{B: f.engine.AppendTo(nil)}, true)
+	s, err := DecodeSnapshot(&wire.Decoder{B: bytes.Join(slices.Collect(f.engine.Stream()), nil)}, true)
 	f.must(err)
 	return s
 }

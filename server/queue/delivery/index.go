@@ -170,7 +170,7 @@ func (e *Engine) PassUnwanted() {
 // proposeHighFrom replicates from where on a new leader has to look for records with high priority.
 // The caller holds e.mu.
 func (e *Engine) proposeHighFrom(s *sharePartition) {
-	if rules := s.index.Rules(); !rules.Priorities || rules.Filtered || !e.jobsLevel() {
+	if rules := s.index.Rules(); !rules.Priorities || rules.Filtered {
 		return
 	}
 	// An uncommitted record may be replaced by one with high priority.

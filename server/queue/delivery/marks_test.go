@@ -13,7 +13,7 @@ import (
 
 func newMarkingFixture(t *testing.T) *fixture {
 	f := newFixture(t)
-	f.reconfigure(func(c *GroupConfig) { c.Policy.Marks, c.DeadLetterTopic, c.DeadLetterCopies = true, "dead", true })
+	f.reconfigure(func(c *GroupConfig) { c.DeadLetterTopic, c.DeadLetterCopies = "dead", true })
 	return f
 }
 
@@ -141,7 +141,7 @@ func TestPromotedRecordStaysDue(t *testing.T) {
 }
 
 func TestPromotedRecordOutlivesAnEarlierExpiry(t *testing.T) {
-	l, policy := share.NewLeader(share.New(0)), share.Policy{LockMs: 1, MaxLocks: 1, Marks: true}
+	l, policy := share.NewLeader(share.New(0)), share.Policy{LockMs: 1, MaxLocks: 1}
 	l.Promote(0)
 	l.ExpireDueBelow(1, policy, nil)
 	taking := l.Take(share.AcquireArgs{Member: "m", Policy: policy, MaxRecords: 1})

@@ -164,8 +164,3 @@ func (m *Memory) grant() {
 		c.granted = nil
 	}
 }
-
-// Settle is ReleaseUnused.
-//
-// Deprecated: use ReleaseUnused.
-func (c *Claim) Settle() { c.ReleaseUnused() }

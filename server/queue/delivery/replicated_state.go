@@ -197,16 +197,6 @@ func (r *replicatedState) latestEpoch(group string, shard int32) (latest share.E
 	return r.deletions[shard], false
 }
 
-// AppendTo appends the replicated state to b.
-//
-// Deprecated: use Stream.
-func (e *Engine) AppendTo(b []byte) []byte {
-	for piece := range e.Stream() {
-		b = append(b, piece...)
-	}
-	return b
-}
-
 // Stream returns the encoded replicated state in pieces, for the partition's snapshots. Each
 // iteration yields the state at the time of the call, and holds no lock. A piece is valid until the
 // next.

@@ -206,21 +206,6 @@ func TestNewLeaderReadsLittle(t *testing.T) {
 	})
 }
 
-// Brokers below level 3 of queue.version could not read the entry.
-func TestNoHighFromForOlderBrokers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t)
-		f.engine.JobsLevel = nil
-		f.many(2*highFromStep, message("", ""))
-		f.engine.PassUnwanted()
-		time.Sleep(time.Second)
-		f.engine.PassUnwanted()
-		if n := len(f.log.entries); n != 1 {
-			t.Errorf("%d entries", n)
-		}
-	})
-}
-
 func TestLimitInFlight(t *testing.T) {
 	f := newFixture(t)
 	f.limit(keylimit.ConfigInFlight + "=2")

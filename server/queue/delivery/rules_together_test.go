@@ -215,8 +215,7 @@ func TestDelayDoesNotBeginAgainAfterAFailover(t *testing.T) {
 	f := newFixture(t)
 	f.write(nil, withHeader(message("", ""), DelayHeader, "1000"))
 	f.acquire("m", 1)
-	f.engine.JobsLevel = nil
-	f.write(nil, withHeader(message("", ""), DelayHeader, fmt.Sprint((72*time.Hour).Milliseconds())))
+	f.write(nil, withHeader(message("", ""), DelayHeader, fmt.Sprint((12*time.Hour).Milliseconds())))
 	f.acquire("m", 1)
 	f.advance(13 * time.Hour)
 	f.engine.Tick()

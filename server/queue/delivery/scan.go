@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -29,18 +28,6 @@ const (
 
 // delayPrefix is the common prefix of both headers.
 const delayPrefix = "balsa.del"
-
-// maxDelay is the longest delay that a header can ask for. It is maxLock until all brokers have
-// Config.JobsLevel, because an older leader would shorten it to that.
-const maxDelay = queueing.MaxDelay
-
-// longestDelay returns the longest delay of a record that was never delivered.
-func (e *Engine) longestDelay() time.Duration {
-	if e.jobsLevel() {
-		return maxDelay
-	}
-	return maxLock
-}
 
 // readSpan is a range of offsets to read, and what to look for there.
 type readSpan struct {
@@ -71,7 +58,7 @@ func (e *Engine) findDelays(s readSpan) readSpan {
 	now := e.Now()
 	if s.delays, s.now = e.IsQueue(), now.UnixMilli(); s.delays {
 		s.delay, s.jumps = e.Delay().Milliseconds(), e.jumps.until(now)
-		s.longest, s.checker = e.longestDelay().Milliseconds(), e
+		s.longest, s.checker = queueing.MaxDelay.Milliseconds(), e
 	}
 	return s
 }

@@ -107,7 +107,7 @@ func (h *host) elect() {
 }
 
 func (h *host) policy() share.Policy {
-	return share.Policy{LockMs: 1 << 40, MaxLocks: 1 << 20, Ordered: h.rules.Ordered, KeepFirst: true}
+	return share.Policy{LockMs: 1 << 40, MaxLocks: 1 << 20, Ordered: h.rules.Ordered}
 }
 
 func (h *host) decided(c share.Change) {

@@ -3,7 +3,6 @@ package push
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,7 +45,6 @@ type acks struct {
 	watched      bool  // the session is in Service.unconfirmed
 	fresh        bool  // it has called the leader since the last tick
 	due          bool  // it must call, to learn of the commit
-	leader05     leader05
 }
 
 // Accept begins to acknowledge a message. If it returns false, the caller must send a ShareAcknowledge
@@ -76,8 +74,7 @@ func (s *Session) AcceptLater(a Ack) bool {
 }
 
 func (s *Session) takesAcks() bool {
-	at := s.place.Load()
-	return at != nil && !s.detached && !s.closing && !s.acks.leader05.is(at)
+	return s.place.Load() != nil && !s.detached && !s.closing
 }
 
 // Accepting says whether some acknowledgements have not ended.
@@ -105,9 +102,6 @@ func (s *Session) sendAcks(at *place) (err error) {
 	var answer accepted
 	ctx := s.calls
 	s.unlocked(func() { answer, err = peer.Call(ctx, s.service.Peers, at.node, acceptService, request) })
-	if errors.Is(err, peer.ErrNoService) {
-		return s.update05(ctx, at, request.update)
-	}
 	if err = cmp.Or(err, answer.err); err != nil || len(a.sent) == 0 { // they may have been recalled meanwhile
 		return err
 	}

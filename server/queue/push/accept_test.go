@@ -1,13 +1,9 @@
 package push
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"balsa/raft"
-	"balsa/server/node/peer"
 )
 
 type ackOf Lock
@@ -108,24 +104,6 @@ func TestAcksNeedTheRightButNoQuota(t *testing.T) {
 		time.Sleep(3 * tickInterval)
 		if denied.wantStages(0, 0, 1); !w.engine.Holds(group, denied.session.member) {
 			t.Error("a consumer without the right has finished a record")
-		}
-	})
-}
-
-func TestLeaderOfTheLastReleaseGetsOnlyCredit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.nodes[1].services[peer.Accept] = func(context.Context, raft.NodeID, []byte) ([]byte, error) {
-			return nil, peer.ErrNoService
-		}
-		c := w.consume(2, 1, Profile{})
-		w.produce(2)
-		time.Sleep(moment)
-		c.accept()
-		time.Sleep(moment)
-		c.wantStages(0, 0, 1)
-		if c.want("0/1", "1/1"); c.accept() {
-			t.Error("the session tries again")
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package push
 
 import (
-	"balsa/internal/extension"
 	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/server/access"
@@ -113,7 +112,7 @@ type Profile struct {
 	Successor bool
 }
 
-var _ extension.Versioned = (*update)(nil)
+var _ peer.Versioned = (*update)(nil)
 
 // RequiredMetadata requires none, so that a leader that cannot reach the controller keeps its queues
 // working.

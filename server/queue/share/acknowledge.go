@@ -212,7 +212,7 @@ func (d *decision) acknowledge(args AcknowledgeArgs, first, last Offset, t AckTy
 				until = args.Now + args.DelayMs
 			}
 			r = r.released(args.Policy, until)
-			if args.Policy.Marks && !args.KeepReceipt {
+			if !args.KeepReceipt {
 				r.marks |= spent
 			}
 		case Return:

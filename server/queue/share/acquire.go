@@ -2,6 +2,7 @@ package share
 
 import (
 	"math"
+	"slices"
 
 	"balsa/protocol/rules/priority"
 )
@@ -45,14 +46,6 @@ type AcquireArgs struct {
 	// Others is set if the same response already has records of other partitions. Then records that
 	// are isolated because they failed often are left for a later response.
 	Others bool
-	// Batches are only for the deprecated Acquire.
-	// They were read from the log starting at the offset that NextFetch returned, in ascending
-	// order. Offsets between two batches do not exist and are discarded. A gap before the first
-	// batch or after the last one must be passed as a Batch with Skip. If the first batch begins
-	// above End, it was read for an earlier Leader, and nothing is acquired.
-	//
-	// Deprecated: pass each batch to Taking.Lock.
-	Batches []Batch
 }
 
 // Acquisition is a range of records that a member has acquired.
@@ -62,53 +55,95 @@ type Acquisition struct {
 	FirstSecond   uint32 // see Run
 }
 
-// Acquire acquires records for a member: those of args.Batches that are Available, and those beyond
-// End. A new record that is delayed, or that waits for an earlier record of its key, enters the
-// window as Available. Decided records and records of other members are skipped.
-//
-// Acquire stops at MaxRecords, at Policy.MaxLocks, at Policy.MaxRuns, at a new record that has to
-// wait while Policy.MaxWindow is reached. The Change can have runs although nothing was acquired.
-//
-// In an ordered group nothing is acquired until all keys are known. The acquired records of a key
-// are its first undecided ones, without a gap. While a member holds any of them, no other Acquire
-// gets records of the key. So an Acquire that can take several records of a key takes as few keys as
-// fill its request, and leaves the others to other members.
-// Records that failed often are isolated as in Take.
-//
-// Deprecated: The broker selects records itself, and acquires them with Take.
-func (l *Leader) Acquire(args AcquireArgs) ([]Acquisition, Change) {
-	a := l.beginAcquiring(args)
-	if _, _, needed := l.NeedsKeys(args.Policy); needed {
-		return nil, Change{}
-	}
-	if len(args.Batches) > 0 && args.Batches[0].First > l.p.end {
-		return nil, Change{} // read for an earlier Leader; the offsets from End to the first batch are unknown
-	}
-	a.chooseKeys()
-	for i, b := range args.Batches {
-		if a.count >= int64(args.MaxRecords) || a.stopped {
-			break
-		}
-		if i > 0 {
-			a.skip(args.Batches[i-1].Last+1, b.First-1)
-		}
-		if b.Last >= l.p.start {
-			a.acquireBatch(b)
-		}
-	}
-	return a.acquired, a.done()
+// Taking acquires records that the host selects, in any order, for one member. The Leader must make
+// no other decision until Done.
+type Taking struct {
+	decision
+	args      AcquireArgs
+	until     int64 // end of the new locks
+	count     int64
+	limit     int64 // of count
+	isolating bool  // the result has isolated records, and limit is set for them
+	stopped   bool
+	acquired  []Acquisition
 }
 
-func (l *Leader) beginAcquiring(args AcquireArgs) acquiring {
-	a := acquiring{
+// Take begins a Taking. It ignores these fields of args: KeyRecords and Policy.Ordered.
+//
+// As since Kafka 4.2, records that failed often are isolated, so that a record that kills its
+// worker takes no other records with it. Once a record has been delivered half of
+// Policy.DeliveryLimit times, each delivery takes a smaller part of its batch, and the last one
+// takes the record alone.
+func (l *Leader) Take(args AcquireArgs) *Taking {
+	t := &Taking{
 		decision: decision{Leader: l}, args: args,
 		until: args.Now + orDefault(args.LockMs, args.Policy.LockMs),
 		limit: math.MaxInt64,
 	}
 	if args.RecordLimit {
-		a.limit = int64(args.MaxRecords)
+		t.limit = int64(args.MaxRecords)
 	}
-	return a
+	return t
+}
+
+// Lock acquires records of a batch that can be delivered now, from first on and at most up to last,
+// and returns the offset after them. It discards offsets that have no record. Offsets between End
+// and first enter the window as Available.
+func (t *Taking) Lock(b Batch, first, last Offset) (next Offset) {
+	at := t.At(first)
+	if !at.ready() || t.stopped {
+		return first
+	}
+	last, found := b.stretch(first, min(last, at.Last))
+	if !found {
+		t.skip(first, last)
+		return last + 1
+	}
+	before := t.count
+	t.acquireRun(b, at.withRange(first, last))
+	return first + Offset(t.count-before)
+}
+
+// stretch returns how far the offsets from first on all have a record, or all have none.
+func (b *Batch) stretch(first, most Offset) (last Offset, found bool) {
+	most = min(most, b.Last)
+	if b.Skip || b.Records == nil {
+		return most, !b.Skip
+	}
+	rest := b.Records[searchRecords(b.Records, first):]
+	if len(rest) == 0 {
+		return most, false
+	}
+	if rest[0].Offset > first {
+		return min(most, rest[0].Offset-1), false
+	}
+	n := 1
+	for n < len(rest) && rest[n].Offset <= most && rest[n].Offset == first+Offset(n) {
+		n++
+	}
+	return first + Offset(n) - 1, true
+}
+
+// Skip is Leader.Skip within the decision.
+func (t *Taking) Skip(r Range) { t.skip(r.First, r.Last) }
+
+// Charge counts n deliveries of a key against a rate with a period.
+func (t *Taking) Charge(key uint64, n int, periodMs int64) { t.charge(key, n, periodMs, t.args.Now) }
+
+// Taken returns the number of acquired records.
+func (t *Taking) Taken() int { return int(t.count) }
+
+// Stopped reports whether a limit is reached, or the next record must be delivered without others.
+func (t *Taking) Stopped() bool { return t.stopped }
+
+// Isolating reports whether the acquired records failed often. Then only records of the same batch
+// may join them.
+func (t *Taking) Isolating() bool { return t.isolating }
+
+// Done returns the acquired records in ascending order, and the decision.
+func (t *Taking) Done() ([]Acquisition, Change) {
+	slices.SortFunc(t.acquired, func(a, b Acquisition) int { return int(a.First - b.First) })
+	return t.acquired, t.done()
 }
 
 func orDefault(v, otherwise int64) int64 {
@@ -118,176 +153,59 @@ func orDefault(v, otherwise int64) int64 {
 	return otherwise
 }
 
-// acquiring is the state of one Take or Acquire.
-type acquiring struct {
-	decision
-	args      AcquireArgs
-	until     int64 // end of the new locks
-	count     int64
-	limit     int64 // of count
-	isolating bool  // the result has isolated records, and limit is set for them
-	stopped   bool
-	acquired  []Acquisition
-
-	// Both are by key, and nil unless KeyRecords allows several records of a key.
-	chosen    map[uint64]struct{} // the keys that may be acquired
-	sequences map[uint64]sequence
-}
-
-func (a *acquiring) acquireBatch(b Batch) {
-	switch {
-	case b.Skip:
-		a.skip(b.First, b.Last)
-	case b.Records != nil:
-		a.acquireEach(b, b.Records)
-	case a.index.keys != nil:
-		a.acquireEach(b, keyless(b))
-	default:
-		a.acquireWhole(b)
-	}
-	if a.isolating {
-		a.stopped = true
-	}
-}
-
-// keyless returns a record without a key for each offset of a batch.
-func keyless(b Batch) []Record {
-	records := make([]Record, 0, b.Last-b.First+1)
-	for o := b.First; o <= b.Last; o++ {
-		records = append(records, Record{Offset: o})
-	}
-	return records
-}
-
-// acquireWhole acquires from a batch whose records have no keys and no delays.
-func (a *acquiring) acquireWhole(b Batch) {
-	for _, r := range a.pieces(b.First, b.Last) {
-		if a.stopped {
-			return
-		}
-		if r.ready() {
-			a.acquireRun(b, r)
-		}
-	}
-	if first := max(b.First, a.p.end); first <= b.Last && !a.stopped {
-		if a.stopped = a.full(a.args.Policy); !a.stopped {
-			a.acquireRun(b, Run{First: first, Last: b.Last})
-		}
-	}
-}
-
-// acquireEach acquires from a batch record by record.
-func (a *acquiring) acquireEach(b Batch, records []Record) {
-	next := max(b.First, a.p.start)
-	for _, r := range records {
-		if r.Offset < next || r.Offset > b.Last {
-			continue
-		}
-		if a.skip(next, r.Offset-1); a.stopped {
-			return
-		}
-		if a.acquireOne(b, r); a.stopped {
-			return
-		}
-		next = r.Offset + 1
-	}
-	a.skip(next, b.Last)
-}
-
-// acquireOne acquires a record if it can be delivered now. A new record that has to wait enters the
-// window as Available.
-func (a *acquiring) acquireOne(b Batch, r Record) {
-	keys := a.index.keys
-	if r.Offset < a.p.end {
-		at, _ := a.p.At(r.Offset)
-		deliverable := at.ready()
-		if keys != nil {
-			deliverable = keys.free.Has(r.Offset) && a.isChosen(r.Key) || deliverable && a.continues(r)
-		}
-		if deliverable {
-			a.acquireRecord(b, r, at.withRange(r.Offset, r.Offset))
-		}
-		return
-	}
-	waiting := Run{First: r.Offset, Last: r.Offset}
-	if r.DeliverAt > a.args.Now {
-		waiting.Until = r.DeliverAt
-	}
-	waits := waiting.Until > 0 || keys != nil && keys.busy(r.Key) && !a.continues(r) || !a.isChosen(r.Key)
-	noRoom := waits && a.p.counts.waiting() >= int64(a.args.Policy.MaxWindow) || !waits && a.room() == 0
-	if noRoom || a.full(a.args.Policy) {
-		a.stopped = true
-		return
-	}
-	if keys != nil {
-		keys.track(r)
-		keys.known = r.Offset + 1
-	}
-	if waits {
-		a.set(waiting)
-	} else {
-		a.acquireRecord(b, r, waiting)
-	}
-}
-
 // acquireRun acquires a run, or the part of it that fits the limits.
-func (a *acquiring) acquireRun(b Batch, r Run) {
-	if !a.isolate(b, r.DeliveryCount) {
-		a.stopped = true
+func (t *Taking) acquireRun(b Batch, r Run) {
+	if !t.isolate(b, r.DeliveryCount) {
+		t.stopped = true
 		return
 	}
-	n := min(r.Len(), a.room())
+	n := min(r.Len(), t.room())
 	if n < r.Len() {
-		a.stopped = true
+		t.stopped = true
 		if n == 0 {
 			return
 		}
 		r.Last = r.First + Offset(n) - 1
 	}
-	r.State, r.Member, r.Until = Acquired, a.args.Member, a.until
-	if r.DeliveryCount == 0 && a.args.Policy.KeepFirst {
-		r.FirstSecond = uint32(max(a.args.Now, 0) / 1000)
+	r.State, r.Member, r.Until = Acquired, t.args.Member, t.until
+	if r.DeliveryCount == 0 {
+		r.FirstSecond = uint32(max(t.args.Now, 0) / 1000)
 	}
 	r.DeliveryCount = min(r.DeliveryCount, math.MaxInt16-1) + 1
-	a.set(r)
-	a.count += n
-	a.add(b, Acquisition{r.First, r.Last, r.DeliveryCount, r.FirstSecond})
-	if a.room() == 0 {
-		a.stopped = true
+	t.set(r)
+	t.count += n
+	t.add(b, Acquisition{r.First, r.Last, r.DeliveryCount, r.FirstSecond})
+	if t.room() == 0 {
+		t.stopped = true
 	}
 }
 
 // room returns how many more records can be acquired.
-func (a *acquiring) room() int64 {
-	return max(min(a.limit-a.count, int64(a.args.Policy.MaxLocks)-a.p.counts.Acquired), 0)
+func (t *Taking) room() int64 {
+	return max(min(t.limit-t.count, int64(t.args.Policy.MaxLocks)-t.p.counts.Acquired), 0)
 }
 
 // isolate lowers the limit if a record is to be isolated. It returns false if the record must wait
-// for another Acquire, because this one already has other records.
-func (a *acquiring) isolate(b Batch, delivered int16) bool {
-	halves := a.args.Policy.isolation(delivered)
+// for another Taking, because this one already has other records.
+func (t *Taking) isolate(b Batch, delivered int16) bool {
+	halves := t.args.Policy.isolation(delivered)
 	if halves == 0 {
 		return true
 	}
-	alone := delivered >= a.args.Policy.DeliveryLimit-1
-	if (a.count > 0 || a.args.Others) && (alone || !a.isolating) {
+	alone := delivered >= t.args.Policy.DeliveryLimit-1
+	if (t.count > 0 || t.args.Others) && (alone || !t.isolating) {
 		return false
 	}
-	if !a.isolating {
-		a.isolating = true
-		size := min(int64(b.Last-b.First)+1, int64(a.args.MaxRecords))
-		a.limit = min(a.limit, max(size>>halves, 1))
+	if !t.isolating {
+		t.isolating = true
+		size := min(int64(b.Last-b.First)+1, int64(t.args.MaxRecords))
+		t.limit = min(t.limit, max(size>>halves, 1))
 	}
 	if alone {
-		a.limit = 1
+		t.limit = 1
 	}
 	return true
 }
-
-// Isolates reports whether an acquisition must be the only one in its response.
-//
-// Deprecated: use Taking.Isolating.
-func (p Policy) Isolates(a Acquisition) bool { return p.isolation(a.DeliveryCount-1) > 0 }
 
 // isolation returns how often the batch size is halved for records with so many deliveries; 0: they
 // are not isolated.
@@ -300,14 +218,17 @@ func (p Policy) isolation(delivered int16) int16 {
 
 // add appends an acquisition. It extends the last one instead if both are adjacent and have the
 // same deliveries, unless args.BatchSize splits them.
-func (a *acquiring) add(b Batch, next Acquisition) {
-	if n := len(a.acquired); n > 0 {
-		last := &a.acquired[n-1]
-		enough := a.args.BatchSize > 0 && !a.args.RecordLimit && int64(last.Last-last.First)+1 >= int64(a.args.BatchSize)
-		if last.Last+1 == next.First && last.DeliveryCount == next.DeliveryCount && last.FirstSecond == next.FirstSecond && !(enough && next.First == b.First) {
+func (t *Taking) add(b Batch, next Acquisition) {
+	if n := len(t.acquired); n > 0 {
+		last := &t.acquired[n-1]
+		enough := t.args.BatchSize > 0 && !t.args.RecordLimit &&
+			int64(last.Last-last.First)+1 >= int64(t.args.BatchSize)
+		if last.Last+1 == next.First && last.DeliveryCount == next.DeliveryCount &&
+			last.FirstSecond == next.FirstSecond &&
+			!(enough && next.First == b.First) {
 			last.Last = next.Last
 			return
 		}
 	}
-	a.acquired = append(a.acquired, next)
+	t.acquired = append(t.acquired, next)
 }

@@ -52,7 +52,7 @@ func charged(times ...int64) (*Leader, *Partition) {
 
 func TestRateLeft(t *testing.T) {
 	l, p := charged(1000, 1001, 1050, 2000)
-	l.SetStart(7) // a purge does not refill the rate
+	setStart(l, 7) // a purge does not refill the rate
 	for _, c := range []struct {
 		count       int
 		period, now int64

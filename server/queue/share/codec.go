@@ -26,8 +26,7 @@ const (
 //
 // Times are varints relative to the previous time, because many are close together. A member is a
 // uvarint: its index among the members so far. The next unused index introduces a new member, whose
-// id follows. FirstSecond is a varint relative to the previous one. Only brokers with level 2 of
-// queue.version can read it, so that level is needed for Policy.KeepFirst.
+// id follows. FirstSecond is a varint relative to the previous one.
 const (
 	flagDelayed = 0x80 // an Available run has a time
 	flagFirst   = 0x40 // the run has a FirstSecond

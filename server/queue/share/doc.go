@@ -49,8 +49,7 @@
 //
 // The host selects the records that Take acquires. So order by key, fair queues, per-key limits and
 // priorities are the promises of the broker's index, server/queue/lanes. The tests of this
-// package acquire through that index. Acquire, which selects in the order of the log, is
-// deprecated.
+// package acquire through that index.
 //
 // Times are in milliseconds since 1970. Locks and delays end in Tick only. After the end of its
 // lock, a record can at most be accepted (Leader.Acknowledge). Other members get it only after the

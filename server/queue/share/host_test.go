@@ -35,3 +35,11 @@ func withoutGaps(batches []Batch, end Offset) (plog []Batch) {
 	}
 	return plog
 }
+
+// setStart resets a leader's window as the host does: it makes a new Leader from the reset Partition.
+func setStart(l *Leader, to Offset) Change {
+	p := l.Partition()
+	p.SetStart(to)
+	*l = *NewLeader(p)
+	return Change{Reset: true, Start: to}
+}

@@ -13,7 +13,6 @@ type index struct {
 	archiving *btree.BTreeG[Offset]   // the first offsets of chunks with Archiving runs
 	held      *btree.BTreeG[holding]  // Acquired runs by member
 	member    string                  // the last one added to held
-	keys      *keys                   // nil unless Leader.Acquire orders by key
 	own       int                     // chunks with chunk.own
 	leastOwn  int                     // the lowest value of own since Leader.Adopt
 }
@@ -54,14 +53,6 @@ func (x *index) clear() {
 	})
 }
 
-// reset empties the index after SetStart.
-func (x *index) reset(to Offset) {
-	x.clear()
-	if x.keys != nil {
-		x.keys = newKeys(to)
-	}
-}
-
 // hold adds an Acquired run. The member is copied, because it may keep an old chunk in memory.
 func (x *index) hold(r Run) {
 	if r.Member != x.member {
@@ -100,19 +91,5 @@ func (x *index) chunkChanged(old, next chunkAt) {
 		x.archiving.ReplaceOrInsert(next.first)
 	} else if before.states&(1<<Archiving) != 0 {
 		x.archiving.Delete(old.first)
-	}
-}
-
-// placed updates the order of keys after Partition.place changed the state of r's offsets.
-func (x *index) placed(p *Partition, r Run) {
-	if x.keys != nil {
-		x.keys.placed(p, r)
-	}
-}
-
-// forgotten updates the order of keys after Partition.AdvanceStart removed the offsets below to.
-func (x *index) forgotten(p *Partition, to Offset) {
-	if x.keys != nil {
-		x.keys.placed(p, Run{First: 0, Last: to - 1, State: Archived})
 	}
 }

@@ -48,16 +48,6 @@ func (l *Leader) Delivered(a Acquisition) bool {
 // Counts returns the counts of the Leader's window.
 func (l *Leader) Counts() Counts { return l.p.Counts() }
 
-// SetStart resets the window for an administrator (AlterShareGroupOffsets).
-//
-// Deprecated: use Partition.SetStart, and then NewLeader.
-func (l *Leader) SetStart(to Offset) Change {
-	c := Change{Reset: true, Start: to}
-	l.overdue.ranges = nil
-	l.p.Apply(c)
-	return c
-}
-
 // AdvanceStart follows the log start offset. The order of this Change and any other, except a
 // Reset, does not matter. So the Change need not be replicated if the replicas learn the log start
 // from another entry: they call Partition.AdvanceStart when they apply that entry, and again after

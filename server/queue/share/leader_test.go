@@ -78,7 +78,7 @@ func TestLateAcceptAfterAReset(t *testing.T) {
 		l.Tick(10, policy)
 	}
 	deliver("before")
-	l.SetStart(0)
+	setStart(l, 0)
 	deliver("after")
 	_, err := l.Acknowledge(AcknowledgeArgs{Member: "before", Now: 10, Policy: policy, Acks: []Ack{{Types: []AckType{Accept}, Delivery: 1}}})
 	if !errors.Is(err, ErrInvalidRecordState) || l.Counts().Available != 1 {
@@ -90,7 +90,7 @@ func TestLateAcceptAfterAReset(t *testing.T) {
 func TestAcknowledgementBeyondTheEndAfterAReset(t *testing.T) {
 	l, policy := NewLeader(New(0)), Policy{LockMs: 10, MaxLocks: 9}
 	takeBatch(l, AcquireArgs{Member: "m", Policy: policy, MaxRecords: 1}, Batch{})
-	l.SetStart(0)
+	setStart(l, 0)
 	for delivery, want := range []error{ErrInvalidRequest, ErrInvalidRecordState} {
 		_, err := l.Acknowledge(AcknowledgeArgs{Member: "m", Policy: policy, Acks: []Ack{{Types: []AckType{Accept}, Delivery: int16(delivery)}}})
 		if !errors.Is(err, want) {

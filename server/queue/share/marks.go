@@ -1,7 +1,6 @@
 package share
 
-// marks are facts about a record beside its State. They are set only with Policy.Marks. The values
-// are on disk: never reuse one.
+// marks are facts about a record beside its State. The values are on disk: never reuse one.
 type marks uint8
 
 const (
@@ -24,7 +23,7 @@ func (r Run) Promoted() bool { return r.marks&promoted != 0 }
 func (r Run) Cancelled() bool { return r.marks&cancelled != 0 }
 
 // isSpent reports whether a member has released an Available run. Only a release can delay a
-// delivered record, so a delay is proof even without Policy.Marks.
+// delivered record, so a delay is proof in stored runs without the mark.
 func (r Run) isSpent() bool { return r.State == Available && (r.marks&spent != 0 || r.Until != 0) }
 
 // CancelledRun returns the final state of cancelled records.
@@ -33,17 +32,17 @@ func CancelledRun(r Range) Run {
 }
 
 // Cancel discards an Available record. An Acquired one stays with its member, and is discarded
-// unless the member accepts it; that needs Policy.Marks.
-func (l *Leader) Cancel(o Offset, policy Policy) Change {
+// unless the member accepts it.
+func (l *Leader) Cancel(o Offset) Change {
 	r := l.At(o).withRange(o, o)
-	if !policy.Marks || !r.undecided() {
+	if !r.undecided() {
 		return l.Skip([]Range{{o, o}})
 	}
 	r.marks |= cancelled
 	return l.setAll([]Run{r.normalized()})[0]
 }
 
-// Promote ends the delay of an Available record. It needs Policy.Marks.
+// Promote ends the delay of an Available record.
 func (l *Leader) Promote(o Offset) Change {
 	r := l.At(o).withRange(o, o)
 	if r.State != Available {

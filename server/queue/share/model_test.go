@@ -21,6 +21,7 @@ type rec struct {
 	until  int64
 	reason Reason
 
+	spent   bool
 	overdue bool // it was acquired when it expired
 
 	last  *handover // the latest delivery that counts
@@ -85,7 +86,7 @@ func (r *rec) release(p Policy, until int64) {
 		r.giveUp(p, DeliveryLimit)
 		return
 	}
-	r.state, r.until, r.member = Available, until, ""
+	r.state, r.until, r.member, r.spent = Available, until, "", false
 	if r.overdue {
 		r.giveUp(p, Expired)
 	}
@@ -218,7 +219,7 @@ func (a *modelAcquire) take(b Batch, o Offset, count int16) {
 	a.taken++
 	*a.handovers++
 	r.last = &handover{number: *a.handovers, before: r.last}
-	if count == 0 && p.KeepFirst {
+	if count == 0 {
 		r.first = uint32(a.args.Now / 1000)
 	}
 	a.out = append(a.out, delivered{o, r.count, r.first})
@@ -280,7 +281,7 @@ func (m *model) permits(args AcknowledgeArgs, ack Ack, r *rec, repeated bool) bo
 	if ack.Delivery == 0 || len(ack.Types) != 1 || ack.Types[0] != Accept {
 		return false
 	}
-	late := mine || r.state == Available && r.count == ack.Delivery && r.until == 0 && !repeated
+	late := mine || r.state == Available && r.count == ack.Delivery && r.until == 0 && !r.spent && !repeated
 	return r.state == Acknowledged || late && !args.Policy.Ordered
 }
 
@@ -299,6 +300,7 @@ func (m *model) acknowledgeOne(args AcknowledgeArgs, r *rec, t AckType) {
 		} else {
 			r.release(args.Policy, 0)
 		}
+		r.spent = r.state == Available
 	case Return:
 		r.last.returned = true
 		r.state, r.until, r.member, r.count, r.last = Available, 0, "", r.count-1, r.last.before
@@ -397,6 +399,9 @@ func (m *model) difference(p *Partition) string {
 		for o := run.First; o <= run.Last; o++ {
 			r := m.at(o)
 			want := Run{o, o, r.state, r.reason, r.count, r.first, r.member, r.until, 0}
+			if r.spent {
+				want.marks = spent
+			}
 			if got := run.withRange(o, o); got != want {
 				return fmt.Sprintf("offset %d is %+v, want %+v", o, got, want)
 			}

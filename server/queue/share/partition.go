@@ -155,7 +155,7 @@ func (p *Partition) Apply(c Change) {
 		p.AdvanceStart(c.Start)
 	}
 	for runs := c.Runs; len(runs) > 0; {
-		if runs[0].First >= p.end && (p.index == nil || p.index.keys == nil) {
+		if runs[0].First >= p.end {
 			runs = p.extend(runs)
 			continue
 		}
@@ -177,7 +177,7 @@ func (p *Partition) SetStart(to Offset) {
 	p.past = past{repeatedBelow: max(p.past.repeatedBelow, p.end)}
 	p.start, p.end, p.runs, p.counts, p.highFrom = to, to, 0, Counts{}, 0
 	if p.index != nil {
-		p.index.reset(to)
+		p.index.clear()
 	}
 }
 
@@ -188,7 +188,4 @@ func (p *Partition) AdvanceStart(to Offset) {
 		return
 	}
 	p.dropFront(to)
-	if p.index != nil {
-		p.index.forgotten(p, to)
-	}
 }

@@ -42,9 +42,6 @@ func (p *Partition) place(r Run) {
 	p.added(merged)
 	p.end = max(p.end, r.Last+1)
 	p.repack(chunks, runs)
-	if p.index != nil {
-		p.index.placed(p, r)
-	}
 }
 
 // extend is place for the first runs, as far as each lies beyond the window. It packs them only once,

@@ -228,7 +228,7 @@ func (w *world) useReceipt() {
 	switch {
 	case !latest && !c.Empty():
 		w.failf("the receipt %+v of an earlier delivery has changed %+v: %+v", used, before, c)
-	case before.state == Available && before.until != 0:
+	case before.state == Available && before.spent:
 		if !c.Empty() {
 			w.failf("the spent receipt %+v has changed %+v: %+v", used, before, c)
 		}
@@ -325,7 +325,7 @@ func (w *world) reset() {
 	to := w.logStart + Offset(w.IntN(int(w.logEnd-w.logStart)+1))
 	w.model.setStart(to)
 	w.receipts = nil // the counts begin anew
-	w.replicate(w.leader.SetStart(to))
+	w.replicate(setStart(w.leader, to))
 	w.newChooser()
 }
 
@@ -346,7 +346,9 @@ func (w *world) check() {
 		w.failf("replicas have not converged")
 	}
 	c := w.leader.Counts()
-	if undecided := c.Undecided() + c.Archiving + c.Decided; undecided != int64(w.leader.End()-w.leader.Start()) {
+	if undecided := c.Available + c.Delayed + c.Acquired + c.Archiving + c.Decided; undecided != int64(
+		w.leader.End()-w.leader.Start(),
+	) {
 		w.failf("the counts %+v are not those of a window of %d", c, w.leader.End()-w.leader.Start())
 	}
 	w.delayed += int(min(c.Delayed, 1))

@@ -152,11 +152,6 @@ type Counts struct {
 	Decided   int64 // Acknowledged or Archived, but above an undecided offset
 }
 
-// Undecided returns the number of records that are neither acknowledged nor given up.
-//
-// Deprecated: add up Available, Delayed and Acquired.
-func (c Counts) Undecided() int64 { return c.Available + c.Delayed + c.Acquired }
-
 // waiting returns the number of Available records, delayed ones included.
 func (c Counts) waiting() int64 { return c.Available + c.Delayed }
 

@@ -134,7 +134,7 @@ func (s *script) command(name string, words []string) Change {
 	case "log-start": // OFFSET
 		return s.leader.AdvanceStart(Offset(s.number(rest[0])))
 	case "reset": // OFFSET
-		return s.leader.SetStart(Offset(s.number(rest[0])))
+		return setStart(s.leader, Offset(s.number(rest[0])))
 	case "archiving": // N
 		for _, r := range s.leader.Archiving(int(s.number(rest[0]))) {
 			s.printf("%s %s #%d", span(r.First, r.Last), r.Reason, r.DeliveryCount)

@@ -116,7 +116,7 @@ func (w *world) changePolicy() {
 	ordered := w.policy.Ordered != toggle
 	w.policy = Policy{
 		LockMs: int64(pick(1, 50, 1000)), DeliveryLimit: int16(pick(0, 1, 2, 3, 5, 6, 10)),
-		MaxLocks: pick(3, 20, 100), DeadLetters: w.one(2), Renew: !w.one(4), Ordered: ordered, KeepFirst: !w.one(4),
+		MaxLocks: pick(3, 20, 100), DeadLetters: w.one(2), Renew: !w.one(4), Ordered: ordered,
 	}
 	if toggle {
 		w.newChooser()

@@ -20,7 +20,6 @@ type Config struct {
 	Partitions *partition.Manager
 	Leader     func(topic metadata.TopicID, partition int32) raft.Leadership
 	Alive      func(raft.NodeID) bool
-	Leaders05  Leaders05
 }
 
 // Service asks leaders, and answers for the partitions that its node leads. Safe for concurrent use.
@@ -92,9 +91,6 @@ func (s *Service) askLeaders(ctx context.Context, image *metadata.Image, o Optio
 		}
 		asking.Go(func() {
 			got, err := peer.Call(ctx, s.Peers, node, service, req)
-			if IsOldRelease(image, err) {
-				got, err = s.askOldLeader(ctx, req.questions), nil
-			}
 			if peer.Complete(got, len(which), err) != nil {
 				return
 			}

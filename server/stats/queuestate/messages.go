@@ -34,9 +34,7 @@ type answer struct {
 	idle      flow.Idle
 	groups    []group
 
-	// The node that asks sets these.
-	leader raft.NodeID
-	Gaps05
+	leader raft.NodeID // the node that asks sets it
 }
 
 type group struct {

@@ -42,7 +42,6 @@ type Queue struct {
 	Counts    flow.Counts   // each Total counts since the leader's start
 	// Idle is the time for which no client has asked for messages or held one: see Options.Use.
 	Idle flow.Idle
-	Gaps05
 }
 
 // appendQuestions appends the questions about a topic's own partitions, and then those about its
@@ -76,7 +75,6 @@ func sum(t *metadata.Topic, all answers, o Options) Queue {
 	var stored int64
 	groups := map[string]*group{} // Ready lacks stored, until the end
 	for i, a := range all {
-		q.addGaps(a.Gaps05)
 		if i < len(t.Partitions) {
 			q.Published, q.Idle = q.Published.Plus(a.published), q.Idle.Min(a.idle)
 			stored += a.stored

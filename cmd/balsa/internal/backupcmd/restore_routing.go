@@ -144,9 +144,6 @@ func (r *topicRestore) declare(ctx context.Context, w *wanted, present routing.T
 		return err
 	}
 	if refused := results[0]; refused != nil {
-		if routing.LacksPolicies(refused) {
-			refused.Text = "a node runs an earlier release"
-		}
 		w.warnf("%s comes back without its declaration (%s): %s. When that is mended, the same command adds it",
 			q.Name.AsQueue(), cmp.Or(operator.Arguments(q.Arguments), "no arguments"), refused.Text)
 		return nil

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"strings"
 
-	"balsa/internal/extension"
 	"balsa/internal/safetext"
+	"balsa/server"
 )
 
 // NewLogger writes structured lines: key=value for people, JSON for collectors.
@@ -29,7 +29,7 @@ type leveled struct {
 	level *slog.LevelVar
 }
 
-var _ extension.Leveled = leveled{}
+var _ server.LeveledHandler = leveled{}
 
 func (l leveled) LogLevel() *slog.LevelVar { return l.level }
 

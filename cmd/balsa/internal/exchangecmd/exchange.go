@@ -116,9 +116,6 @@ func withHint(err error, entry routing.Entry) error {
 	if refusal.Code == amqp.NotFound {
 		hint = "`balsa exchange list` shows the exchanges, and `balsa topic list` the queues and streams"
 	}
-	if _, isPolicy := entry.(*routing.Policy); isPolicy && routing.LacksPolicies(refusal) {
-		return cli.Failf("upgrade all nodes", "policies need release 0.5 on every node")
-	}
 	return cli.Failf(hint, "%s", refusal.Text)
 }
 

@@ -17,7 +17,6 @@ import (
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/queueing"
-	"balsa/server/metadata"
 )
 
 // markDeadLetterQueue is the remedy if the brokers find no dead-letter queue behind an exchange.
@@ -84,7 +83,7 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 // names and values of their configs. Scripts for release 0.4 look for those.
 func withConfigNames(settings []queue.Setting) []queue.Setting {
 	for _, s := range settings {
-		if row := queueing.SettingOf(s.Name); row != nil && row.Level == metadata.RoutingLevel && !s.Default {
+		if row := queueing.SettingOf(s.Name); row != nil && row.Listing == queueing.IfSet && row.Argument != "" && !s.Default {
 			if s.Name = s.Config; s.Value == "unlimited" || s.Value == "none" {
 				s.Value = row.Default
 			}

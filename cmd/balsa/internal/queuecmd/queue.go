@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
@@ -143,12 +142,6 @@ func (q *queueClient) deadLetterExchange(ctx context.Context, name string) strin
 	return ""
 }
 
-// unknownToBrokers says whether an older controller has refused the configs of --fair, --per-key, --rate
-// or --unique, or a pause.
-func unknownToBrokers(err error) bool {
-	return kafkaerr.UnknownConfig(err, "share.fair", "share.paused", "share.key.", "queue.deduplication.until")
-}
-
 const notHeldHint = "it is delivered again, or done; `balsa queue receive --visibility` and `balsa queue extend` give more time"
 
 // queueHint returns the remedy of an error of package queue, or "" if there is none.
@@ -180,12 +173,6 @@ func queueHint(err error) string {
 	}
 	if _, ok := errors.AsType[*queue.BeyondError](err); ok {
 		return "receive and acknowledge dead letters to delete them"
-	}
-	if _, ok := errors.AsType[*queue.LevelError](err); ok {
-		return "upgrade all nodes, and then run this once as a user who may alter the cluster"
-	}
-	if errors.Is(err, kerr.InvalidConfig) && unknownToBrokers(err) {
-		return "some brokers do not know this setting; it works when all nodes have this release"
 	}
 	if errors.Is(err, kafkaerr.QueueFull) {
 		return operator.FullRemedy

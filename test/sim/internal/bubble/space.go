@@ -55,9 +55,6 @@ func (s *space) look(image *metadata.Image, now time.Duration) {
 			s.blocked = now
 		}
 	}
-	if s.plan.Inherits() && image.Feature(metadata.FeatureQueue) < metadata.PauseLevel {
-		s.blocked = now
-	}
 	if now-s.looked < spaceInterval {
 		return
 	}
