@@ -82,7 +82,7 @@ func TestAMQPPasswords(t *testing.T) {
 	wantReplyCode(t, err, amqp.ConnectionForced)
 	_, err = amqpclient.Dial(t, o)
 	wantReplyCode(t, err, amqp.AccessRefused)
-	until(t, "her exclusive queue is gone", func() bool { return d.server.Image().TopicsByName["ann-own"] == nil })
+	until(t, "her exclusive queue is gone", func() bool { return d.server.Image().Topic("ann-own") == nil })
 }
 
 func TestAMQPCertificates(t *testing.T) {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -130,10 +131,13 @@ func TestAMQPStreamIsPlainTopic(t *testing.T) {
 		Queue: "week", Durable: true, Arguments: asStream.With("x-max-age", "7D").With("x-max-length-bytes", int32(9)),
 	})
 	for topic, want := range map[string][3]string{"all": {"delete", "-1", "-1"}, "week": {"delete", "604800000", "9"}} {
-		c := s.Image().TopicsByName[topic].Configs
+		c := s.Image().Topic(topic).Configs
 		got := [3]string{c["cleanup.policy"], c["retention.ms"], c["retention.bytes"]}
-		if got != want || len(s.Image().GroupConfigs[topic]) > 0 {
-			t.Errorf("%s has %v and the group configs %v, want %v and none", topic, got, s.Image().GroupConfigs, want)
+		if got != want || len(s.Image().GroupConfigs(topic)) > 0 {
+			t.Errorf(
+				"%s has %v and the group configs %v, want %v and none", topic, got,
+				maps.Collect(s.Image().AllGroupConfigs()), want,
+			)
 		}
 	}
 }
@@ -165,7 +169,7 @@ func TestAMQPStreamFollowsItsLeader(t *testing.T) {
 		next := fmt.Sprint("s", i)
 		n.Do(&amqp.QueueDeclare{Queue: next, Durable: true, Arguments: asStream})
 		wantReplyCode(t, n.Publish(amqpclient.Message{Key: next, Body: "before"}), 0)
-		if nodes[0].Leader(nodes[0].Image().TopicsByName[next].ID, 0).Leader == 3 {
+		if nodes[0].Leader(nodes[0].Image().Topic(next).ID, 0).Leader == 3 {
 			name = next
 		}
 	}

@@ -415,7 +415,10 @@ func (n amqpNode) temporaryQueuesLeaveNothing() {
 		for e := range image.Routing.All() {
 			count += strings.Count(fmt.Sprint(e), "brief-")
 		}
-		return count + strings.Count(fmt.Sprint(resp.Groups, image.TopicsByName, image.GroupConfigs), "brief-")
+		return count + strings.Count(
+			fmt.Sprint(resp.Groups, maps.Collect(image.TopicsByName()), maps.Collect(image.AllGroupConfigs())),
+			"brief-",
+		)
 	}
 	for _, q := range []*amqp.QueueDeclare{
 		{Queue: "brief-exclusive", Exclusive: true},

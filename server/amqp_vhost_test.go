@@ -18,7 +18,7 @@ func TestAMQPVHostWithAHash(t *testing.T) {
 	c := amqpclient.Connect(t, amqpclient.Options{Address: s.AMQPAddr(), VHost: "shop--eu"})
 	c.Do(&amqp.QueueDeclare{Queue: "jobs", Durable: true}, amqpclient.Bind("amq.fanout", "jobs", ""))
 	name := routing.Name{VHost: "shop--eu", Name: "jobs", Hashed: true}
-	if s.Image().TopicsByName[name.Topic()] == nil {
+	if s.Image().Topic(name.Topic()) == nil {
 		t.Fatalf("there is no topic %s", name.Topic())
 	}
 	wantReplyCode(t, c.Publish(amqpclient.Message{Key: "jobs", Body: "direct"}), 0)

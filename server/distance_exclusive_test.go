@@ -47,7 +47,7 @@ func TestExclusiveQueueCannotTakeTheNameOfAConsumerGroup(t *testing.T) {
 		commit := kmsg.NewPtrOffsetCommitRequest()
 		commit.Group, commit.Generation = "taken", -1
 		commit.Topics = []kmsg.OffsetCommitRequestTopic{{
-			Topic: "first", TopicID: s.Image().TopicsByName["first"].ID,
+			Topic: "first", TopicID: s.Image().Topic("first").ID,
 			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{LeaderEpoch: -1}},
 		}}
 		_, err := commit.RequestWith(t.Context(), s.Client(s.self()))
@@ -103,14 +103,14 @@ func TestShortLivedExclusiveQueueLeavesNothing(t *testing.T) {
 				queue := d.declareUnnamed(c, &amqp.QueueDeclare{Exclusive: true, AutoDelete: true})
 				replies := routing.Name{VHost: "/", Name: queue}.Topic()
 				c.Do(end...)
-				if name == "auto-delete" && s.Image().TopicsByName[replies] != nil {
+				if name == "auto-delete" && s.Image().Topic(replies) != nil {
 					t.Errorf("node %d has the queue after cancel-ok", s.node)
 				}
 				c.Drop()
 				time.Sleep(time.Second)
 				groups, err := kmsg.NewPtrListGroupsRequest().RequestWith(t.Context(), s.Client(s.self()))
 				d.must(err)
-				if topic := s.Image().TopicsByName[replies]; len(groups.Groups) > 0 || topic != nil {
+				if topic := s.Image().Topic(replies); len(groups.Groups) > 0 || topic != nil {
 					t.Errorf("%s at node %d: groups %v, topic %v", name, s.node, groups.Groups, topic)
 				}
 			}
@@ -187,7 +187,7 @@ func TestExclusiveQueueGathersAcks(t *testing.T) {
 			time.Sleep(time.Second)
 			inFlight := func() int64 {
 				synctest.Wait()
-				id := s.Image().TopicsByName[routing.Name{VHost: "/", Name: name}.Topic()].ID
+				id := s.Image().Topic(routing.Name{VHost: "/", Name: name}.Topic()).ID
 				for _, p := range s.manager.Partitions() {
 					if p.ID.Topic == id {
 						return p.Delivery().Depths()[0].InFlight

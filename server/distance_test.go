@@ -158,7 +158,7 @@ func (d *distantCluster) connect(s *Server) *amqpclient.Conn {
 }
 
 func (d *distantCluster) partitionOf(queue string) metadata.TopicPartition {
-	return metadata.TopicPartition{Topic: d.nodes[0].Image().TopicsByName[queue].ID}
+	return metadata.TopicPartition{Topic: d.nodes[0].Image().Topic(queue).ID}
 }
 
 func (d *distantCluster) leaderOf(queue string) *Server {

@@ -78,7 +78,7 @@ func (m *distantMirror) moveTo(nodes ...int32) {
 	got := mirrorclient.Ask[*kmsg.AlterPartitionAssignmentsResponse](m.Topic, req)
 	m.must(kerr.ErrorForCode(got.Topics[0].Partitions[0].ErrorCode))
 	time.Sleep(30 * time.Second)
-	if p := m.nodes[2].Image().TopicsByName["m"].Partitions[0]; len(p.Replicas) != len(nodes) || len(p.Adding) > 0 {
+	if p := m.nodes[2].Image().Topic("m").Partitions[0]; len(p.Replicas) != len(nodes) || len(p.Adding) > 0 {
 		m.Fatalf("the move to %v has not ended: %+v", nodes, p)
 	}
 }

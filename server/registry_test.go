@@ -78,7 +78,7 @@ func TestRegistryOnThreeNodes(t *testing.T) {
 		clients.Wait()
 	}
 	register(nodes, 1)
-	if got := nodes[0].Image().TopicsByName[registering.Topic].Partitions; len(got) != 1 || len(got[0].Replicas) != 3 {
+	if got := nodes[0].Image().Topic(registering.Topic).Partitions; len(got) != 1 || len(got[0].Replicas) != 3 {
 		t.Errorf("the topic has the partitions %v", got)
 	}
 	stopLast()
@@ -100,7 +100,7 @@ func TestRegistryIsOffUntilItHasAPortOrSchemas(t *testing.T) {
 		if err == nil && step.register != "" {
 			err = found.API(time.Minute).Register(t.Context(), step.register, registering.Schema{Schema: `"int"`})
 		}
-		created := s.Image().TopicsByName[registering.Topic] != nil
+		created := s.Image().Topic(registering.Topic) != nil
 		if err != nil || (found != nil) != step.on || created != (step.register != "") {
 			t.Errorf("%+v: found %t, created %t, %v", step, found != nil, created, err)
 		}

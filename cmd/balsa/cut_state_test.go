@@ -50,7 +50,7 @@ func (n *cutNode) state() cutState {
 			readers[topic] = append(readers[topic], g.Group)
 		}
 	}
-	for name, topic := range image.TopicsByName {
+	for name, topic := range image.TopicsByName() {
 		if topic.Internal() {
 			continue
 		}
@@ -84,16 +84,16 @@ func (n *cutNode) state() cutState {
 			}
 		}
 	}
-	for group, configs := range image.GroupConfigs {
+	for group, configs := range image.AllGroupConfigs() {
 		for key, value := range configs {
 			add("config", "", group, key+"="+configHistory.ReplaceAllString(value, ""))
 		}
 	}
-	for group, owners := range image.Owners {
+	for group, owners := range image.AllOwners() {
 		for key, owner := range owners {
 			// The node notes workers, and forgets the owners of former holds, in the background.
 			live := key.Topic == "" || slices.Contains(readers[key.Topic], group) ||
-				image.GroupConfigs[group]["share.schedule."+key.Topic] != ""
+				image.GroupConfigs(group)["share.schedule."+key.Topic] != ""
 			if live && key.User.Name == "" {
 				add("owner", "", group, key.Topic, owner.User)
 			}

@@ -47,7 +47,7 @@ func alice(t *testing.T, rules ...string) *Rights {
 		topic := &metadata.Topic{
 			ID: metadata.TopicID{byte(i + 10)}, Name: name, Partitions: make([]metadata.Partition, 2),
 		}
-		img.Topics[topic.ID], img.TopicsByName[name] = topic, topic
+		img.SetTopic(topic)
 	}
 	return new(Cache).Rights(Caller{Principal: acl.User("alice"), Host: "/127.0.0.1"}, &acl.Authorizer{Bindings: set}, img)
 }

@@ -48,7 +48,7 @@ type Rights struct {
 	host    string          // without Kafka's slash
 	by      *acl.Authorizer // nil: authorisation is off, and everything is allowed
 	known   *decisions      // of earlier requests; may be nil
-	image   *metadata.Image  // the topics; may be nil
+	image   *metadata.Image // the topics; may be nil
 	refused []Refusal
 }
 
@@ -167,10 +167,10 @@ func (r *Rights) topicName(id [16]byte) string {
 
 // topicExists says whether there is a topic of this name.
 func (r *Rights) topicExists(name string) bool {
-	return r.image != nil && r.image.TopicsByName[name] != nil
+	return r.image != nil && r.image.Topic(name) != nil
 }
 
 // partitionExists says whether a topic has a partition with this number.
 func (r *Rights) partitionExists(topic string, partition int32) bool {
-	return r.topicExists(topic) && partition >= 0 && int(partition) < len(r.image.TopicsByName[topic].Partitions)
+	return r.topicExists(topic) && partition >= 0 && int(partition) < len(r.image.Topic(topic).Partitions)
 }

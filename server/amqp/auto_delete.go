@@ -27,7 +27,7 @@ func (s *Server) sparePolledQueues(ops []routing.Operation) {
 		q := image.Routing.Queue(topic)
 		if q != nil && q.AutoDelete && !q.IsExclusive() && (op.Verb != routing.Lose || !q.Durable) {
 			if removals[topic] = append(removals[topic], &ops[i]); len(removals[topic]) == 1 {
-				topics = append(topics, image.TopicsByName[topic])
+				topics = append(topics, image.Topic(topic))
 			}
 		}
 	}

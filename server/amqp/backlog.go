@@ -23,7 +23,7 @@ func (c *conn) askLeaders(name routing.Name, confirm queuestate.Confirmation) (q
 	exists := true
 	timers.FollowLeader(c.alive, queue.DefaultPatience, func() bool {
 		image := s.Machine.Image()
-		t := image.TopicsByName[name.Topic()]
+		t := image.Topic(name.Topic())
 		if exists = t != nil; exists {
 			q = s.States.Ask(s.life, image, options, t)[0]
 		}

@@ -106,7 +106,7 @@ func (e *expiry) due(image *metadata.Image, controls bool, now time.Time) (due [
 		} else if paused {
 			q.postpone(now)
 		} else if now.Sub(q.since) >= lifetime(q.entry) {
-			due = append(due, image.TopicsByName[topic])
+			due = append(due, image.Topic(topic))
 		}
 	}
 	return due
@@ -125,7 +125,7 @@ func (e *expiry) follow(image *metadata.Image, now time.Time) {
 			delete(e.queues, topic)
 			continue
 		}
-		t, q := image.TopicsByName[topic], e.queues[topic] // a declaration comes and goes with its topic
+		t, q := image.Topic(topic), e.queues[topic] // a declaration comes and goes with its topic
 		if q == nil || q.topic != t.ID || q.entry.Used != entry.Used || lifetime(q.entry) != lifetime(entry) {
 			q = &expiring{topic: t.ID, since: now}
 		}

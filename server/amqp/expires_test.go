@@ -26,7 +26,7 @@ type expiryWorld struct {
 
 func newExpiryWorld(arguments amqp.Table) *expiryWorld {
 	w := &expiryWorld{image: metadata.NewImage(), state: queuestate.Queue{Known: true, Group: "q"}}
-	w.image.TopicsByName["q"] = &metadata.Topic{Name: "q"}
+	w.image.SetTopic(&metadata.Topic{Name: "q"})
 	w.entry = &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}}
 	w.entry.Arguments = arguments.With(routing.ArgExpires, int32(9000))
 	w.put(w.entry)

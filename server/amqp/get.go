@@ -132,7 +132,7 @@ func (g *getter) askAll() (got *gotten, refused *amqp.Error) {
 	conn := g.channel.conn
 	for begun := time.Now(); ; {
 		image := conn.server.Machine.Image()
-		if image.TopicsByName[g.queue.Topic()] == nil {
+		if image.Topic(g.queue.Topic()) == nil {
 			return nil, routing.NoQueue(g.queue)
 		}
 		if refused = g.open(image, g); refused != nil {

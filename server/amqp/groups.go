@@ -56,7 +56,7 @@ func (c *conn) subscribe(name routing.Name) *amqp.Error {
 	image := s.Machine.Image()
 	generated := strings.HasPrefix(name.Name, routing.ReservedPrefix)
 	if q := image.Routing.Queue(topic); generated && q != nil && q.Exclusive == c.id {
-		partitions := []metadata.TopicPartition{{Topic: image.TopicsByName[topic].ID}}
+		partitions := []metadata.TopicPartition{{Topic: image.Topic(topic).ID}}
 		if s.Shares.Initialize(s.life, topic, share.Epoch{Shard: queueing.NoShard, Number: 1}, partitions)[0] == nil {
 			s.listings.add(outboxKey{c.client, topic}, listing{isNew: true})
 			return nil

@@ -166,7 +166,7 @@ func (ch *channel) forward(p *publishing) {
 		ch.publishInOrder(nil, func() { s.replies.add(p.Key, p) })
 	}
 	for _, queue := range p.route.Queues {
-		t := image.TopicsByName[c.resolve(queue).Topic()]
+		t := image.Topic(c.resolve(queue).Topic())
 		if t == nil {
 			continue
 		}

@@ -77,7 +77,7 @@ func (s *Server) sendCopies(ctx context.Context, from *session, p *publishing) [
 	var sends sync.WaitGroup
 	for i, name := range p.route.Queues {
 		topic := s.resolve(from.vhost, name).Topic()
-		t := image.TopicsByName[topic]
+		t := image.Topic(topic)
 		if t == nil {
 			answers[i] = &queue.NotFoundError{Queue: topic}
 			continue

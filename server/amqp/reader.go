@@ -64,7 +64,7 @@ func (s *Server) isPlainExclusive(image *metadata.Image, q *routing.Queue) bool 
 	}
 	name := q.Name.Topic()
 	topic, group := q.Configs()
-	return maps.Equal(topic, image.TopicsByName[name].Configs) && maps.Equal(group, image.GroupConfigs[name]) &&
+	return maps.Equal(topic, image.Topic(name).Configs) && maps.Equal(group, image.GroupConfigs(name)) &&
 		s.Resolver.ShareConfig(image, name, true).MaxLocks >= queueing.QueueMaxInFlight
 }
 
@@ -77,13 +77,13 @@ func (r *reader) gathersAcks(from *push.Session) bool {
 // topicsOf returns a queue's own topic, and the topics of its subscriptions for which the client has a right.
 func (c *conn) topicsOf(image *metadata.Image, own string, right kmsg.ACLOperation) (all []*metadata.Topic) {
 	for name := range image.Subscriptions(own) {
-		t := image.TopicsByName[name]
+		t := image.Topic(name)
 		if t != nil && c.server.Rights(c.caller).May(right, kmsg.ACLResourceTypeTopic, name) {
 			all = append(all, t)
 		}
 	}
 	slices.SortFunc(all, func(a, b *metadata.Topic) int { return strings.Compare(a.Name, b.Name) })
-	return append(all, image.TopicsByName[own])
+	return append(all, image.Topic(own))
 }
 
 // open opens the sessions that an image asks for, and closes the others. The image has the queue. The

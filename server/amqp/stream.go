@@ -40,7 +40,7 @@ const (
 type streamReader struct {
 	selection
 	consumer *consumer
-	topic    *metadata.Topic  // as it was at basic.consume
+	topic    *metadata.Topic // as it was at basic.consume
 	starts   map[int32]int64 // by partition; later partitions begin at 0
 
 	changed sync.Cond // the consumer has credit, or is stopped
@@ -51,7 +51,7 @@ type streamReader struct {
 
 // open starts to read the partitions that an image adds. The caller holds conn.mu.
 func (r *streamReader) open(image *metadata.Image) *amqp.Error {
-	conn, t := r.consumer.channel.conn, image.Topics[r.topic.ID]
+	conn, t := r.consumer.channel.conn, image.TopicByID(r.topic.ID)
 	if t == nil { // it was replaced before the consumer was registered
 		return routing.NoQueue(r.consumer.queue)
 	}
@@ -86,7 +86,7 @@ func (r *streamReader) close() {
 
 // existsIn says whether the stream is still there. r may be nil.
 func (r *streamReader) existsIn(image *metadata.Image) bool {
-	return r != nil && image.Topics[r.topic.ID] != nil
+	return r != nil && image.TopicByID(r.topic.ID) != nil
 }
 
 // read delivers a partition from an offset on. It outlasts failovers.

@@ -55,7 +55,7 @@ func (s *Server) isStream(name routing.Name) bool {
 // that the consumer misses no message that follows consume-ok.
 func (c *consumer) prepare(arguments amqp.Table) *amqp.Error {
 	conn, s := c.channel.conn, c.channel.server
-	t := s.Machine.Image().TopicsByName[c.queue.Topic()]
+	t := s.Machine.Image().Topic(c.queue.Topic())
 	_, hasOffset := arguments.Get(streamOffset)
 	switch isStream := s.isStream(c.queue); {
 	case t == nil:
@@ -83,9 +83,9 @@ func (c *consumer) prepare(arguments amqp.Table) *amqp.Error {
 	var err error
 	timers.FollowLeader(conn.alive, queue.DefaultPatience, func() bool {
 		c.stream.starts, err = c.stream.findStarts(conn.alive)
-		return err != nil && queue.Temporary(err) && s.Machine.Image().Topics[t.ID] != nil
+		return err != nil && queue.Temporary(err) && s.Machine.Image().TopicByID(t.ID) != nil
 	})
-	if s.Machine.Image().Topics[t.ID] == nil {
+	if s.Machine.Image().TopicByID(t.ID) == nil {
 		return routing.NoQueue(c.queue)
 	}
 	return queueError(c.queue, err)

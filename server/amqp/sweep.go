@@ -73,7 +73,7 @@ func (s *Server) takeLeft() []string {
 func (w *sweeper) stranded(now time.Time) (queues []*routing.Queue) {
 	w.leaderless.beginSweep()
 	for topic, q := range w.lists.exclusive {
-		id := w.lists.of.TopicsByName[topic].ID // a declaration comes and goes with its topic
+		id := w.lists.of.Topic(topic).ID // a declaration comes and goes with its topic
 		if !w.hasLeader(raft.GroupID{Topic: id}) && w.leaderless.elapsed(id, now) >= strandedAfter {
 			queues = append(queues, q)
 		}

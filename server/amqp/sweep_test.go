@@ -31,7 +31,7 @@ func TestSweep(t *testing.T) {
 			image.Brokers[node] = metadata.Broker{Incarnation: [16]byte{1}}
 		}
 		q := routing.Name{VHost: "/", Name: "q"}
-		image.TopicsByName["q"] = &metadata.Topic{}
+		image.SetTopic(&metadata.Topic{Name: "q"})
 		image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Queue{Name: q, Exclusive: c.holder}})
 		image.Routing = image.Routing.Apply(routing.Change{Entry: &routing.Consumer{Queue: q, ID: c.holder}})
 		w := sweeper{
@@ -58,7 +58,7 @@ func TestSweepFollowsTheChanges(t *testing.T) {
 		own, image := routing.Process{Node: 1}, metadata.NewImage()
 		for i := range queues {
 			q := routing.Name{VHost: "/", Name: fmt.Sprint("q", i)}
-			image.TopicsByName[q.Name] = &metadata.Topic{}
+			image.SetTopic(&metadata.Topic{Name: q.Name})
 			consumer := &routing.Consumer{Queue: q, ID: routing.Holder{Process: own, Number: uint64(i + 1)}}
 			image.Routing = image.Routing.Apply(routing.Change{Entry: consumer})
 		}
@@ -94,7 +94,8 @@ func TestExclusiveQueueWithoutLeaderIsStranded(t *testing.T) {
 	image, leads := metadata.NewImage(), false
 	w := sweeper{own: routing.Process{Node: 1}, hasLeader: func(raft.GroupID) bool { return leads }}
 	q := &routing.Queue{Name: routing.Name{VHost: "/", Name: "q"}, Exclusive: routing.Holder{Process: w.own}}
-	image.Routing, image.TopicsByName["q"] = image.Routing.Apply(routing.Change{Entry: q}), &metadata.Topic{}
+	image.Routing = image.Routing.Apply(routing.Change{Entry: q})
+	image.SetTopic(&metadata.Topic{Name: "q"})
 	w.lists.follow(image, w.own)
 	for i, step := range []struct {
 		leads bool

@@ -40,7 +40,7 @@ func (t *traffic) follow(image func() *metadata.Image) {
 	t.exchanges.living = func() func(routing.Name) bool { return livingExchanges(image().Routing) }
 	t.streams.living = func() func(metadata.TopicID) bool {
 		now := image()
-		return func(id metadata.TopicID) bool { return now.Topics[id] != nil }
+		return func(id metadata.TopicID) bool { return now.TopicByID(id) != nil }
 	}
 }
 

@@ -78,7 +78,7 @@ func (ch *channel) settleBefore(p *publishing, n int) {
 	}
 	image := ch.server.Machine.Image()
 	for _, queue := range p.route.Queues {
-		t := image.TopicsByName[ch.conn.resolve(queue).Topic()]
+		t := image.Topic(ch.conn.resolve(queue).Topic())
 		if t == nil || !isUnique(t) {
 			continue
 		}

@@ -21,7 +21,7 @@ func TestTouchedBetween(t *testing.T) {
 		before := metadata.NewImage().Apply(1, records)
 		after := before.Apply(2, []metadata.Record{created(queues)})
 		count := func(touched func(string) bool) (n int) {
-			for name := range after.TopicsByName {
+			for name := range after.TopicsByName() {
 				if touched(name) {
 					n++
 				}

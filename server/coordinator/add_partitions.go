@@ -197,7 +197,7 @@ func verifyOnlyError(err *kerr.Error, version int16) *kerr.Error {
 
 // namedPartition finds a partition by its topic's name.
 func namedPartition(image *metadata.Image, topic string, partition int32) (metadata.TopicPartition, bool) {
-	t := image.TopicsByName[topic]
+	t := image.Topic(topic)
 	if t == nil || partition < 0 || int(partition) >= len(t.Partitions) {
 		return metadata.TopicPartition{}, false
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
-	"maps"
 	"time"
 	"uuid"
 
@@ -104,7 +103,7 @@ func (c Config) environments() environments {
 				if c.Resolver != nil {
 					return c.Resolver.GroupValue(c.Image(), group, name), true
 				}
-				value, ok := c.Image().GroupConfigs[group][name]
+				value, ok := c.Image().GroupConfigs(group)[name]
 				return value, ok
 			},
 			Keeps:  c.Keeps,
@@ -127,7 +126,7 @@ func (c Config) environments() environments {
 
 // topicName returns the name under which clients see a partition of a transaction.
 func topicName(image *metadata.Image, id metadata.TopicID) (string, bool) {
-	t := image.Topics[id]
+	t := image.TopicByID(id)
 	if t == nil {
 		return "", false
 	}
@@ -138,7 +137,7 @@ func topicName(image *metadata.Image, id metadata.TopicID) (string, bool) {
 type topics struct{ image *metadata.Image }
 
 func (t topics) ByName(name string) (id [16]byte, partitions int32, ok bool) {
-	topic := t.image.TopicsByName[name]
+	topic := t.image.Topic(name)
 	if topic == nil {
 		return id, 0, false
 	}
@@ -153,6 +152,6 @@ func (t topics) ByID(id [16]byte) (name string, partitions int32, ok bool) {
 	return topic.Name, int32(len(topic.Partitions)), true
 }
 
-func (t topics) Names() iter.Seq[string] { return maps.Keys(t.image.TopicsByName) }
+func (t topics) Names() iter.Seq[string] { return t.image.TopicNames() }
 
 func (t topics) Version() uint64 { return t.image.Version }

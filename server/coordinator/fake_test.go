@@ -235,11 +235,9 @@ func newTestCluster(t *testing.T, nodes, shards int) *testCluster {
 	coordinators := &metadata.Topic{
 		ID: metadata.CoordinatorTopic, Name: metadata.OffsetsTopic, Partitions: make([]metadata.Partition, shards),
 	}
-	c.image = &metadata.Image{
-		Version:      1,
-		Topics:       map[metadata.TopicID]*metadata.Topic{topic.ID: topic, coordinators.ID: coordinators},
-		TopicsByName: map[string]*metadata.Topic{"t": topic},
-	}
+	c.image = metadata.NewImage().Apply(1, nil)
+	c.image.SetTopic(topic)
+	c.image.SetTopic(coordinators)
 	for range shards {
 		c.shards = append(c.shards, &fakeRaft{delay: time.Millisecond, current: raft.Leadership{Leader: raft.NoNode}})
 	}

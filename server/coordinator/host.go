@@ -111,8 +111,8 @@ func deletedQueues(before, now *metadata.Image) (topics []string) {
 		return nil
 	}
 	for _, c := range metadata.ChangedTopics(before, now) {
-		if c.After == nil && before.GroupConfigs[c.Before.Name]["share.auto.offset.reset"] != "" &&
-			len(now.GroupConfigs[c.Before.Name]) == 0 {
+		if c.After == nil && before.GroupConfigs(c.Before.Name)["share.auto.offset.reset"] != "" &&
+			len(now.GroupConfigs(c.Before.Name)) == 0 {
 			topics = append(topics, c.Before.Name)
 		}
 	}
@@ -141,7 +141,7 @@ func (h *Host) Close() {
 // Shard implements handler.Coordinator. It returns -1 before the cluster metadata has arrived,
 // because the number of shards is unknown until then.
 func (h *Host) Shard(key string) int32 {
-	t := h.config.Image().Topics[metadata.CoordinatorTopic]
+	t := h.config.Image().TopicByID(metadata.CoordinatorTopic)
 	if t == nil || len(t.Partitions) == 0 {
 		return -1
 	}

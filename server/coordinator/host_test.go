@@ -260,7 +260,9 @@ func TestDetachedShard(t *testing.T) {
 
 func TestNoShardsYet(t *testing.T) {
 	in(t, 1, 1, func(t *testing.T, c *testCluster) {
-		clear(c.image.Topics)
+		for _, topic := range c.image.Topics() {
+			c.image.DeleteTopic(topic)
+		}
 		if n := c.hosts[1].Shard("g"); n != -1 {
 			t.Errorf("shard %d", n)
 		}

@@ -75,7 +75,7 @@ func dropDuplicates(groups []kmsg.DescribeShareGroupOffsetsRequestGroup) []kmsg.
 func (h *Host) fillShareOffsets(ctx context.Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup, asked *kmsg.Tags) {
 	var partitions []metadata.TopicPartition
 	var results []*kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
-	configs := h.config.Image().GroupConfigs[g.GroupID]
+	configs := h.config.Image().GroupConfigs(g.GroupID)
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		if _, filtered := configs[metadata.ShareFilterPrefix+t.Topic]; filtered {

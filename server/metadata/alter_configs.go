@@ -41,7 +41,7 @@ type resourceKey struct {
 func (d *Decider) findResource(img *Image, key resourceKey) (resource, *failure) {
 	switch key.kind {
 	case kmsg.ConfigResourceTypeTopic:
-		t := img.TopicsByName[key.name]
+		t := img.Topic(key.name)
 		if key.name == "" {
 			return resource{}, failf(kerr.InvalidRequest, "Default topic resources are not allowed.")
 		}
@@ -81,7 +81,7 @@ func (d *Decider) findResource(img *Image, key resourceKey) (resource, *failure)
 		if key.name == "" {
 			return resource{}, failf(kerr.InvalidRequest, "Default group resources are not allowed.")
 		}
-		set := img.GroupConfigs[key.name]
+		set := img.GroupConfigs(key.name)
 		check := func(configs map[string]string) *failure { return checkGroupConfigs(set, configs) }
 		return resource{scope: ScopeGroup, group: key.name, table: groupConfigs, set: set, check: check}, nil
 	case configResourceClientMetrics:
@@ -201,7 +201,7 @@ func (d *Decider) alter(
 	}
 	var before, owners map[owner.Key]owner.Owner
 	if res.scope == ScopeGroup {
-		before = img.Owners[res.group]
+		before = img.Owners(res.group)
 		if owners, f = d.normalizeGroup(img, res.group, configs, tags); f != nil {
 			return nil, f
 		}

@@ -30,12 +30,12 @@ func (img *Image) nextOwners(
 	if err != nil {
 		return nil, failf(kerr.InvalidRequest, "%v", err)
 	}
-	before := img.Owners[group]
+	before := img.Owners(group)
 	after := map[owner.Key]owner.Owner{}
 	maps.Copy(after, before)
 	route := configs[ConfigDeadLetterTopic]
-	rerouted := route != img.GroupConfigs[group][ConfigDeadLetterTopic]
-	redefined := redefinedSchedules(img.GroupConfigs[group], configs)
+	rerouted := route != img.GroupConfigs(group)[ConfigDeadLetterTopic]
+	redefined := redefinedSchedules(img.GroupConfigs(group), configs)
 	for _, key := range redefined {
 		delete(after, key) // without an edit, it has no owner
 	}
@@ -67,7 +67,7 @@ func (img *Image) checkHolds(edit *owner.Edit, owners map[owner.Key]owner.Owner)
 	}
 	all, early := 0, 0
 	count := func(key owner.Key) {
-		if all++; img.TopicsByName[key.Topic] == nil {
+		if all++; img.Topic(key.Topic) == nil {
 			early++
 		}
 	}
@@ -77,7 +77,7 @@ func (img *Image) checkHolds(edit *owner.Edit, owners map[owner.Key]owner.Owner)
 		}
 	}
 	addsEarly := early > 0
-	for _, others := range img.Owners {
+	for _, others := range img.AllOwners() {
 		for key, o := range others {
 			if key.Kind == owner.Hold && o.User == edit.By.User {
 				count(key)
@@ -142,9 +142,9 @@ func (img *Image) disown(deleted map[acl.Principal]bool) (records []Record) {
 	if len(deleted) == 0 {
 		return nil
 	}
-	for _, group := range sortedKeys(img.Owners) {
+	for group := range img.AllOwners() {
 		changed := map[owner.Key]owner.Owner{}
-		for key, o := range img.Owners[group] {
+		for key, o := range img.Owners(group) {
 			if deleted[o.User] && (!o.Super || key.Kind == owner.Schedule) && !o.Deleted {
 				o.Deleted = true
 				changed[key] = o

@@ -5,12 +5,11 @@ import (
 	"slices"
 
 	"balsa/internal/invariant"
-	"balsa/raft"
 )
 
 // Apply returns the image after an entry with the given records. version is the entry's Raft index.
-// The receiver is not changed. The cost is one shallow copy of each map that the records change.
-// Unchanged topics, partitions and configs are shared by both images.
+// The receiver is not changed. Both images share all that the records leave as it is, so the cost
+// hardly depends on the number of topics and groups.
 //
 // The records must come from a decision about this very image. A record that does not fit breaks an
 // invariant.
@@ -24,43 +23,50 @@ func (img *Image) Apply(version uint64, records []Record) *Image {
 	return &b.image
 }
 
-// builder makes a new image from an existing one, copying maps on write. The own flags tell which
-// maps are already copies.
+// builder makes a new image from an existing one. It copies each map and list before its first change.
 type builder struct {
-	image              Image
-	ownBrokers         bool
-	ownTopics          bool
-	ownBrokerConfigs   bool
-	ownGroupConfigs    bool
-	ownTopicConfigs    map[TopicID]bool
-	ownConfigsOfBroker map[raft.NodeID]bool
-	ownConfigsOfGroup  map[string]bool
-	ownClientMetrics   bool
-	ownConfigsOfMetric map[string]bool
-	ownPartitions      map[TopicID]bool
-	ownUnregistered    bool
-	ownFeatures        bool
-	ownQuotas          bool
-	ownQuotasOf        map[QuotaEntity]bool
-	ownSCRAM           bool
-	ownSCRAMOf         map[string]bool
-	ownTokens          bool
-	ownSettings        bool
-	ownOwners          bool
-	ownOwnersOf        map[string]bool
+	image  Image
+	copied map[any]bool // by a field's address, or by part
 }
 
-func newBuilder(from *Image) *builder {
-	return &builder{
-		image:              *from,
-		ownTopicConfigs:    map[TopicID]bool{},
-		ownConfigsOfBroker: map[raft.NodeID]bool{},
-		ownConfigsOfGroup:  map[string]bool{},
-		ownConfigsOfMetric: map[string]bool{},
-		ownPartitions:      map[TopicID]bool{},
-		ownQuotasOf:        map[QuotaEntity]bool{},
-		ownSCRAMOf:         map[string]bool{},
-		ownOwnersOf:        map[string]bool{},
+func newBuilder(from *Image) *builder { return &builder{*from, map[any]bool{}} }
+
+// part names the value of a key in a field, such as the configs of one group.
+type part struct{ field, key any }
+
+// isShared returns true the first time that it is asked about something. The caller then copies that.
+func (b *builder) isShared(what any) bool {
+	shared := !b.copied[what]
+	b.copied[what] = true
+	return shared
+}
+
+// own returns a map of the image that may be changed.
+func own[M ~map[K]V, K comparable, V any](b *builder, field *M) M {
+	if b.isShared(field) {
+		*field = maps.Clone(*field)
+	}
+	return *field
+}
+
+// changed returns the map of a part after a key is set, or removed if value is nil.
+func changed[K comparable, V any](b *builder, of part, values map[K]V, key K, value *V) map[K]V {
+	if b.isShared(of) || values == nil {
+		values = maps.Collect(maps.All(values))
+	}
+	if value == nil {
+		delete(values, key)
+	} else {
+		values[key] = *value
+	}
+	return values
+}
+
+// change is changed for an entity in a field. It stores no empty map, so that equal states have equal images.
+func change[E, K comparable, V any](b *builder, field *map[E]map[K]V, entity E, key K, value *V) {
+	all := own(b, field)
+	if all[entity] = changed(b, part{field, entity}, all[entity], key, value); len(all[entity]) == 0 {
+		delete(all, entity)
 	}
 }
 
@@ -70,16 +76,12 @@ func (b *builder) apply(r Record) {
 		invariant.Check(b.image.ClusterID == "", "cluster id set twice: %q, then %q", b.image.ClusterID, r.ID)
 		b.image.ClusterID = r.ID
 	case BrokerRegistered:
-		own(&b.image.Brokers, &b.ownBrokers)
-		b.image.Brokers[r.Broker.ID] = r.Broker
-		if b.image.Unregistered[r.Broker.ID] {
-			own(&b.image.Unregistered, &b.ownUnregistered)
-			delete(b.image.Unregistered, r.Broker.ID)
-		}
+		own(b, &b.image.Brokers)[r.Broker.ID] = r.Broker
+		delete(own(b, &b.image.Unregistered), r.Broker.ID)
 	case TopicCreated:
 		b.topicCreated(r)
 	case TopicDeleted:
-		b.topicDeleted(r)
+		b.image.DeleteTopic(b.topic(r.ID))
 	case PartitionsAdded:
 		b.partitionsAdded(r)
 	case ConfigChanged:
@@ -90,30 +92,24 @@ func (b *builder) apply(r Record) {
 	case PartitionChanged:
 		b.partitionChanged(r)
 	case BrokerUnregistered:
-		own(&b.image.Brokers, &b.ownBrokers)
-		own(&b.image.Unregistered, &b.ownUnregistered)
-		delete(b.image.Brokers, r.ID)
-		b.image.Unregistered[r.ID] = true
+		delete(own(b, &b.image.Brokers), r.ID)
+		own(b, &b.image.Unregistered)[r.ID] = true
 	case FeatureSet:
-		own(&b.image.Features, &b.ownFeatures)
-		b.image.Features[r.Name] = r.Level
+		own(b, &b.image.Features)[r.Name] = r.Level
 	case QuotaChanged:
-		b.quotaChanged(r)
+		change(b, &b.image.Quotas, r.Entity, r.Key, r.Value)
 	case ACLsCreated:
 		b.image.ACLs = b.image.ACLs.With(r.Bindings...)
 	case ACLsDeleted:
 		b.image.ACLs = b.image.ACLs.Without(r.Bindings...)
 	case SCRAMChanged:
-		b.scramChanged(r)
+		change(b, &b.image.SCRAM, r.User, r.Mechanism, r.Credential)
 	case TokenSet:
-		own(&b.image.Tokens, &b.ownTokens)
-		b.image.Tokens[r.Token.ID] = r.Token
+		own(b, &b.image.Tokens)[r.Token.ID] = r.Token
 	case TokenDeleted:
-		own(&b.image.Tokens, &b.ownTokens)
-		delete(b.image.Tokens, r.ID)
+		delete(own(b, &b.image.Tokens), r.ID)
 	case ownerChanged:
-		own(&b.image.Owners, &b.ownOwners)
-		change(b.image.Owners, b.ownOwnersOf, r.group, r.key, r.owner)
+		b.image.SetOwners(r.group, changed(b, part{"owners", r.group}, b.image.Owners(r.group), r.key, r.owner))
 	case routingChanged:
 		b.image.Routing = b.image.Routing.Apply(r.change)
 	default:
@@ -125,8 +121,7 @@ func (b *builder) apply(r Record) {
 func (b *builder) applySetting(r Record) {
 	switch r := r.(type) {
 	case settingsSet:
-		own(&b.image.Settings, &b.ownSettings)
-		if b.image.Settings[r.node] = r.values; len(r.values) == 0 {
+		if own(b, &b.image.Settings)[r.node] = r.values; len(r.values) == 0 {
 			delete(b.image.Settings, r.node)
 		}
 	case defaultReplicasSet:
@@ -140,33 +135,13 @@ func (b *builder) applySetting(r Record) {
 	}
 }
 
-// own copies a map of the image before the first write to it.
-func own[M ~map[K]V, K comparable, V any](m *M, owned *bool) {
-	if !*owned {
-		*m, *owned = maps.Clone(*m), true
-	}
-}
-
 func (b *builder) topicCreated(r TopicCreated) {
-	invariant.Check(b.image.Topics[r.Topic.ID] == nil, "topic id %s created twice", r.Topic.ID)
-	named := b.image.TopicsByName[r.Topic.Name]
+	invariant.Check(b.image.TopicByID(r.Topic.ID) == nil, "topic id %s created twice", r.Topic.ID)
+	named := b.image.Topic(r.Topic.Name)
 	invariant.Check(named == nil || named.Internal(), "topic %q created twice", r.Topic.Name)
 	t := r.Topic
 	t.Configs = maps.Clone(t.Configs)
-	b.ownTopicConfigs[t.ID] = true
 	b.put(&t)
-}
-
-func (b *builder) topicDeleted(r TopicDeleted) {
-	t := b.topic(r.ID)
-	b.ownTopicMaps()
-	delete(b.image.Topics, t.ID)
-	if b.image.TopicsByName[t.Name] == t {
-		delete(b.image.TopicsByName, t.Name)
-	}
-	if shards := b.image.Topics[CoordinatorTopic]; shards != nil && t.Name == OffsetsTopic {
-		b.nameShards(shards)
-	}
 }
 
 func (b *builder) partitionsAdded(r PartitionsAdded) {
@@ -175,7 +150,6 @@ func (b *builder) partitionsAdded(r PartitionsAdded) {
 		t.Name, len(t.Partitions), len(r.Partitions), r.First)
 	next := *t
 	next.Partitions = slices.Concat(t.Partitions, r.Partitions)
-	b.ownPartitions[r.Topic] = true
 	b.put(&next)
 }
 
@@ -185,118 +159,43 @@ func (b *builder) partitionChanged(r PartitionChanged) {
 	invariant.Check(r.Partition.Epoch > t.Partitions[r.Number].Epoch, "partition %d of %q went from epoch %d to %d",
 		r.Number, t.Name, t.Partitions[r.Number].Epoch, r.Partition.Epoch)
 	next := *t
-	if !b.ownPartitions[r.Topic] {
-		next.Partitions, b.ownPartitions[r.Topic] = slices.Clone(t.Partitions), true
+	if b.isShared(part{"partitions", r.Topic}) {
+		next.Partitions = slices.Clone(t.Partitions)
 	}
 	next.Partitions[r.Number] = r.Partition
 	b.put(&next)
-}
-
-func (b *builder) quotaChanged(r QuotaChanged) {
-	own(&b.image.Quotas, &b.ownQuotas)
-	change(b.image.Quotas, b.ownQuotasOf, r.Entity, r.Key, r.Value)
-}
-
-func (b *builder) scramChanged(r SCRAMChanged) {
-	own(&b.image.SCRAM, &b.ownSCRAM)
-	change(b.image.SCRAM, b.ownSCRAMOf, r.User, r.Mechanism, r.Credential)
-}
-
-// change sets the value of a key in an entity's map, or removes it if value is nil. Maps that are not
-// in owned may be shared with other images, and are copied first.
-func change[E, K comparable, V any](all map[E]map[K]V, owned map[E]bool, entity E, key K, value *V) {
-	values := all[entity]
-	if !owned[entity] {
-		values, owned[entity] = maps.Clone(values), true
-	}
-	if value == nil {
-		delete(values, key)
-	} else {
-		if values == nil {
-			values = make(map[K]V, 1)
-		}
-		values[key] = *value
-	}
-	if len(values) == 0 { // without empty maps, equal states have equal images
-		delete(all, entity)
-		return
-	}
-	all[entity] = values
 }
 
 func (b *builder) configChanged(r ConfigChanged) {
 	switch r.Scope {
 	case ScopeTopic:
 		next := *b.topic(r.Topic)
-		next.Configs = withChange(next.Configs, b.ownTopicConfigs[r.Topic], r)
-		b.ownTopicConfigs[r.Topic] = true
+		next.Configs = changed(b, part{"topic configs", r.Topic}, next.Configs, r.Key, r.Value)
 		b.put(&next)
 	case ScopeBroker:
-		own(&b.image.BrokerConfigs, &b.ownBrokerConfigs)
-		setOrDelete(b.image.BrokerConfigs, r.Broker, withChange(b.image.BrokerConfigs[r.Broker], b.ownConfigsOfBroker[r.Broker], r))
-		b.ownConfigsOfBroker[r.Broker] = true
+		change(b, &b.image.BrokerConfigs, r.Broker, r.Key, r.Value)
 	case ScopeGroup:
-		own(&b.image.GroupConfigs, &b.ownGroupConfigs)
-		setOrDelete(b.image.GroupConfigs, r.Group, withChange(b.image.GroupConfigs[r.Group], b.ownConfigsOfGroup[r.Group], r))
-		b.ownConfigsOfGroup[r.Group] = true
+		configs := changed(b, part{"group configs", r.Group}, b.image.GroupConfigs(r.Group), r.Key, r.Value)
+		b.image.SetGroupConfigs(r.Group, configs)
 	case ScopeClientMetrics:
-		own(&b.image.ClientMetrics, &b.ownClientMetrics)
-		setOrDelete(b.image.ClientMetrics, r.Subscription,
-			withChange(b.image.ClientMetrics[r.Subscription], b.ownConfigsOfMetric[r.Subscription], r))
-		b.ownConfigsOfMetric[r.Subscription] = true
+		change(b, &b.image.ClientMetrics, r.Subscription, r.Key, r.Value)
 	default:
 		invariant.Check(false, "config of unknown scope %d", r.Scope)
 	}
 }
 
-// withChange returns configs after a change. It changes a copy, unless the map is owned.
-func withChange(configs map[string]string, owned bool, r ConfigChanged) map[string]string {
-	if !owned {
-		configs = maps.Clone(configs)
-	}
-	if r.Value == nil {
-		delete(configs, r.Key)
-		return configs
-	}
-	if configs == nil {
-		configs = make(map[string]string, 1)
-	}
-	configs[r.Key] = *r.Value
-	return configs
-}
-
-// setOrDelete stores configs unless they are empty. Without empty maps, equal states have equal
-// images.
-func setOrDelete[K comparable](all map[K]map[string]string, key K, configs map[string]string) {
-	if len(configs) == 0 {
-		delete(all, key)
-		return
-	}
-	all[key] = configs
-}
-
 func (b *builder) topic(id TopicID) *Topic {
-	t := b.image.Topics[id]
+	t := b.image.TopicByID(id)
 	invariant.Check(t != nil, "record about the unknown topic id %s", id)
 	return t
 }
 
 func (b *builder) put(t *Topic) {
-	b.ownTopicMaps()
 	if len(t.Configs) == 0 {
 		t.Configs = nil
 	}
-	b.image.Topics[t.ID] = t
 	if t.Internal() {
-		b.nameShards(t)
-		return
+		t.Name = OffsetsTopic
 	}
-	b.image.TopicsByName[t.Name] = t
-}
-
-func (b *builder) ownTopicMaps() {
-	if b.ownTopics {
-		return
-	}
-	b.image.Topics, b.image.TopicsByName, b.ownTopics = maps.Clone(b.image.Topics), maps.Clone(b.image.TopicsByName), true
+	b.image.SetTopic(t)
 }

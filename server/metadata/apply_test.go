@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"maps"
 	"reflect"
 	"testing"
 
@@ -64,10 +65,10 @@ func TestApplyLeavesTheImageAsItWas(t *testing.T) {
 		if !bytes.Equal(base.Snapshot(), before) {
 			t.Fatalf("%+v changed the image that it was applied to", r)
 		}
-		if b := base.Topics[TopicID{2}]; next.Topics[TopicID{2}] != b || next.TopicsByName["b"] != b {
+		if b := base.TopicByID(TopicID{2}); next.TopicByID(TopicID{2}) != b || next.Topic("b") != b {
 			t.Errorf("%+v copied a topic that it does not concern", r)
 		}
-		if next.Topics[TopicID{1}] != next.TopicsByName["a"] {
+		if next.TopicByID(TopicID{1}) != next.Topic("a") {
 			t.Errorf("%+v: topic by id and by name differ", r)
 		}
 	}
@@ -77,7 +78,7 @@ func TestApplyLeavesTheImageAsItWas(t *testing.T) {
 func TestApplySharesMaps(t *testing.T) {
 	base := NewImage().Apply(1, []Record{TopicCreated{topicWith(1, "a", 1)}, BrokerRegistered{Broker{ID: 1}}})
 	next := base.Apply(2, []Record{ProducerIDsAllocated{1000}})
-	if reflect.ValueOf(next.Topics).Pointer() != reflect.ValueOf(base.Topics).Pointer() ||
+	if next.topics != base.topics ||
 		reflect.ValueOf(next.Brokers).Pointer() != reflect.ValueOf(base.Brokers).Pointer() {
 		t.Error("a producer id block copied the topics or brokers")
 	}
@@ -94,15 +95,15 @@ func TestApplyManyRecordsToOneTopic(t *testing.T) {
 		PartitionChanged{Topic: TopicID{1}, Number: 1, Partition: Partition{Replicas: []raft.NodeID{3}, Epoch: 1}},
 		PartitionChanged{Topic: TopicID{1}, Partition: Partition{Replicas: []raft.NodeID{4}, Epoch: 2}},
 	})
-	got := next.TopicsByName["a"]
+	got := next.Topic("a")
 	if want := map[string]string{"y": "2"}; !reflect.DeepEqual(got.Configs, want) {
 		t.Errorf("configs %v, want %v", got.Configs, want)
 	}
 	if first := got.Partitions[0]; first.Epoch != 2 || first.Replicas[0] != 4 {
 		t.Errorf("first partition %+v, want the last change", first)
 	}
-	if len(got.Partitions) != 2 || len(base.TopicsByName["a"].Partitions) != 1 {
-		t.Errorf("partitions: %d now and %d before, want 2 and 1", len(got.Partitions), len(base.TopicsByName["a"].Partitions))
+	if len(got.Partitions) != 2 || len(base.Topic("a").Partitions) != 1 {
+		t.Errorf("partitions: %d now and %d before, want 2 and 1", len(got.Partitions), len(base.Topic("a").Partitions))
 	}
 }
 
@@ -135,12 +136,13 @@ func TestApplyRefusesWhatCannotBe(t *testing.T) {
 // own.
 func TestCoordinatorShardsAreATopic(t *testing.T) {
 	w := newWorld(t, 3)
-	c := w.image.Topics[CoordinatorTopic]
+	c := w.image.TopicByID(CoordinatorTopic)
 	if c == nil || len(c.Partitions) != CoordinatorShards {
 		t.Fatalf("coordinator shards: %+v", c)
 	}
-	if all := w.image.SortedTopics(); len(all) != 1 || all[0] != c || w.image.TopicsByName[OffsetsTopic] != c || c.Name != OffsetsTopic {
-		t.Errorf("topics by name: %v, want the shards", w.image.TopicsByName)
+	if all := w.image.SortedTopics(); len(all) != 1 || all[0] != c || w.image.Topic(OffsetsTopic) != c ||
+		c.Name != OffsetsTopic {
+		t.Errorf("topics by name: %v, want the shards", maps.Collect(w.image.TopicsByName()))
 	}
 	if w.image.TopicByClientID(CoordinatorTopic) != nil || w.image.TopicByClientID(OffsetsTopicID) != c || c.ClientID() != OffsetsTopicID {
 		t.Error("clients do not know the shards by the id meant for them, or also by their own")
@@ -160,14 +162,23 @@ func TestTopicOfTheSameName(t *testing.T) {
 	shards := TopicCreated{Topic{ID: CoordinatorTopic, Partitions: []Partition{{Replicas: []raft.NodeID{1}}}}}
 	first := NewImage().Apply(1, []Record{users, shards})
 	second := NewImage().Apply(1, []Record{shards, users})
-	if !equalImages(first, second) || first.TopicsByName[OffsetsTopic].ID != (TopicID{7}) {
-		t.Fatalf("%+v and %+v, want the users' topic by its name", first.TopicsByName, second.TopicsByName)
+	if !equalImages(first, second) || first.Topic(OffsetsTopic).ID != (TopicID{7}) {
+		t.Fatalf(
+			"%+v and %+v, want the users' topic by its name", maps.Collect(first.TopicsByName()),
+			maps.Collect(second.TopicsByName()),
+		)
 	}
 	restored, err := RestoreImage(first.Snapshot())
 	if err != nil || !equalImages(restored, first) {
 		t.Fatalf("%v: restored %+v, want %+v", err, restored, first)
 	}
-	if after := first.Apply(2, []Record{TopicDeleted{ID: TopicID{7}}}); after.TopicsByName[OffsetsTopic] != after.Topics[CoordinatorTopic] {
+	if after := first.Apply(
+		2, []Record{TopicDeleted{ID: TopicID{7}}},
+	); after.Topic(
+		OffsetsTopic,
+	) != after.TopicByID(
+		CoordinatorTopic,
+	) {
 		t.Error("the shards cannot be found after the users' topic is gone")
 	}
 }

@@ -46,7 +46,7 @@ func (img *Image) concernsExclusive(r Record) bool {
 			}
 		}
 	}
-	if t := img.Topics[id]; t != nil {
+	if t := img.TopicByID(id); t != nil {
 		name = t.Name
 	}
 	return name != "" && img.Routing.Queue(name).IsExclusive()

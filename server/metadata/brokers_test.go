@@ -95,7 +95,7 @@ func TestBootstrapOnce(t *testing.T) {
 	if again := w.decider.Bootstrap(w.image); again != nil {
 		t.Errorf("again: %+v", again)
 	}
-	for _, p := range w.image.Topics[CoordinatorTopic].Partitions {
+	for _, p := range w.image.TopicByID(CoordinatorTopic).Partitions {
 		for _, r := range p.Replicas {
 			if !slices.Contains([]raft.NodeID{1, 2, 3}, r) {
 				t.Errorf("replicas %v", p.Replicas)

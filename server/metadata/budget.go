@@ -126,10 +126,10 @@ func (b *budget) topicConfigs(topic string, before, after map[string]string) cha
 
 func (b *budget) takeGroup(group string, configs map[string]string, owners map[owner.Key]owner.Owner) *failure {
 	growth := groupAmounts(group, configs)
-	for kind, n := range groupAmounts(group, b.image.GroupConfigs[group]) {
+	for kind, n := range groupAmounts(group, b.image.GroupConfigs(group)) {
 		growth[kind] -= n
 	}
-	growth[bounds.Owners] = ownersBytes(group, owners) - ownersBytes(group, b.image.Owners[group])
+	growth[bounds.Owners] = ownersBytes(group, owners) - ownersBytes(group, b.image.Owners(group))
 	u := b.decider.usageOf(b.image)
 	user := u.userOf(kmsg.ACLResourceTypeGroup, group)
 	var charges []charge

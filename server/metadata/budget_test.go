@@ -215,7 +215,7 @@ func TestMetadataBeyondALimit(t *testing.T) {
 	}
 	w.apply(records)
 	restored, err := RestoreImage(w.image.Snapshot())
-	if err != nil || len(restored.GroupConfigs["a-old"]) != len(records) {
+	if err != nil || len(restored.GroupConfigs("a-old")) != len(records) {
 		t.Fatalf("restore: %v", err)
 	}
 	w.image = restored

@@ -36,7 +36,7 @@ func (c TopicChange) Partitions() int {
 func ChangedTopics(before, after *Image) []TopicChange {
 	var changes []TopicChange
 	add := func(id TopicID) {
-		if old, now := before.Topics[id], after.Topics[id]; old != now {
+		if old, now := before.TopicByID(id), after.TopicByID(id); old != now {
 			changes = append(changes, TopicChange{old, now})
 		}
 	}
@@ -51,11 +51,11 @@ func ChangedTopics(before, after *Image) []TopicChange {
 		}
 		return changes
 	}
-	for id := range after.Topics {
+	for id := range after.Topics() {
 		add(id)
 	}
-	for id := range before.Topics {
-		if after.Topics[id] == nil {
+	for id := range before.Topics() {
+		if after.TopicByID(id) == nil {
 			add(id)
 		}
 	}
@@ -87,13 +87,13 @@ func ChangedNames(before, after *Image) (names []string, known bool) {
 		return names, true
 	}
 	for _, img := range []*Image{before, after} {
-		for name := range img.TopicsByName {
+		for name := range img.TopicsByName() {
 			add(name)
 		}
-		for group := range img.GroupConfigs {
+		for group := range img.AllGroupConfigs() {
 			add(group)
 		}
-		for group := range img.Owners {
+		for group := range img.AllOwners() {
 			add(group)
 		}
 	}

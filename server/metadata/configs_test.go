@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"strings"
@@ -83,7 +84,7 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		if r := w.alter(onTopic, "t", c.ops); r.ErrorCode != 0 {
 			t.Errorf("%s: code %d, %s", c.ops, r.ErrorCode, text(r.ErrorMessage))
 		}
-		if got := w.image.TopicsByName["t"].Configs; !reflect.DeepEqual(got, c.want) {
+		if got := w.image.Topic("t").Configs; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.ops, got, c.want)
 		}
 	}
@@ -161,7 +162,7 @@ func TestResourceTwiceInARequest(t *testing.T) {
 	if len(resp.Resources) != 2 || resp.Resources[0].ErrorCode != kerr.InvalidRequest.Code || resp.Resources[1].ErrorCode != 0 {
 		t.Errorf("answer %+v", resp.Resources)
 	}
-	if len(w.image.TopicsByName["t"].Configs) != 0 || len(w.image.GroupConfigs["t"]) != 1 {
+	if len(w.image.Topic("t").Configs) != 0 || len(w.image.GroupConfigs("t")) != 1 {
 		t.Error("the wrong one took effect")
 	}
 }
@@ -203,11 +204,11 @@ func TestAlterConfigsResetsWhatItDoesNotName(t *testing.T) {
 			t.Errorf("code %d, %s", r.ErrorCode, text(r.ErrorMessage))
 		}
 		want := map[string]string{"segment.ms": "6", "retention.ms": "8"}
-		if got := w.image.TopicsByName["t"].Configs; !reflect.DeepEqual(got, want) {
+		if got := w.image.Topic("t").Configs; !reflect.DeepEqual(got, want) {
 			t.Errorf("%v, want %v", got, want)
 		}
-		if w.do(alterAll(onTopic, "t")); w.image.TopicsByName["t"].Configs != nil {
-			t.Errorf("%v, want none", w.image.TopicsByName["t"].Configs)
+		if w.do(alterAll(onTopic, "t")); w.image.Topic("t").Configs != nil {
+			t.Errorf("%v, want none", w.image.Topic("t").Configs)
 		}
 	}
 }
@@ -232,7 +233,7 @@ func TestAlterResourceTwice(t *testing.T) {
 	if got := fmt.Sprint(answers); got != "[twice 42 once 0 twice 42 once 0]" {
 		t.Error(got)
 	}
-	configs := fmt.Sprint(w.image.TopicsByName["twice"].Configs, w.image.TopicsByName["once"].Configs)
+	configs := fmt.Sprint(w.image.Topic("twice").Configs, w.image.Topic("once").Configs)
 	if configs != "map[] map[retention.ms:2 segment.ms:4]" {
 		t.Error(configs)
 	}
@@ -262,14 +263,14 @@ func TestAlterConfigsOfBrokersAndGroups(t *testing.T) {
 	w.alter(onBroker, "2", "log.retention.ms=6", "message.max.bytes=7")
 	w.alter(onGroup, "g", "share.record.lock.duration.ms=43200000")
 	w.do(alterAll(onBroker, "2", "log.roll.ms", "1"))
-	if got := fmt.Sprint(w.image.BrokerConfigs, w.image.GroupConfigs); got !=
+	if got := fmt.Sprint(w.image.BrokerConfigs, maps.Collect(w.image.AllGroupConfigs())); got !=
 		"map[-1:map[log.retention.ms:5] 2:map[log.roll.ms:1]] map[g:map[share.record.lock.duration.ms:43200000]]" {
 		t.Error(got)
 	}
 	w.alter(onBroker, "", "-log.retention.ms")
 	w.alter(onGroup, "g", "-share.record.lock.duration.ms")
-	if len(w.image.BrokerConfigs) != 1 || len(w.image.GroupConfigs) != 0 {
-		t.Errorf("empty sets are kept: %v %v", w.image.BrokerConfigs, w.image.GroupConfigs)
+	if len(w.image.BrokerConfigs) != 1 || len(maps.Collect(w.image.AllGroupConfigs())) != 0 {
+		t.Errorf("empty sets are kept: %v %v", w.image.BrokerConfigs, maps.Collect(w.image.AllGroupConfigs()))
 	}
 	bad := alterAll(onTopic, "t", "retention.ms", "1", "retention.ms", "2")
 	w.create("t", 1, 1)
@@ -339,7 +340,7 @@ func TestTopicConfigValues(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	w.alter(onTopic, "t", "internal.segment.bytes=100", "cleanup.policy=delete,compact")
-	got = NewResolver(w.config).TopicConfig(w.image, w.image.TopicsByName["t"])
+	got = NewResolver(w.config).TopicConfig(w.image, w.image.Topic("t"))
 	if got.SegmentBytes != 100 || !got.CleanupDelete || !got.CleanupCompact {
 		t.Errorf("%+v", got)
 	}
@@ -354,7 +355,7 @@ func TestConfigLevels(t *testing.T) {
 	check := func(want int64, source kmsg.ConfigSource, levels int) {
 		t.Helper()
 		r := NewResolver(w.config)
-		topic = w.image.TopicsByName["t"]
+		topic = w.image.Topic("t")
 		if got := r.TopicConfig(w.image, topic).RetentionMs; got != want {
 			t.Errorf("effective %d, want %d", got, want)
 		}

@@ -21,7 +21,7 @@ func (d *Decider) createPartitions(img *Image, req *kmsg.CreatePartitionsRequest
 		if times > 1 {
 			f = failf(kerr.InvalidRequest, "Duplicate topic name.")
 		} else if !protocol.HasTag(&req.UnknownTags, tagged.Mirror) {
-			f = refuseMirrorPartitions(img.TopicsByName[t.Topic])
+			f = refuseMirrorPartitions(img.Topic(t.Topic))
 		}
 		if f == nil {
 			added, f = d.addPartitions(&now.image, l, t, MaxPartitionsPerRequest-created)
@@ -42,7 +42,7 @@ func (d *Decider) createPartitions(img *Image, req *kmsg.CreatePartitionsRequest
 }
 
 func (d *Decider) addPartitions(img *Image, l loads, t *kmsg.CreatePartitionsRequestTopic, most int) (PartitionsAdded, *failure) {
-	topic := img.TopicsByName[t.Topic]
+	topic := img.Topic(t.Topic)
 	if topic == nil {
 		return PartitionsAdded{}, failf(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	}

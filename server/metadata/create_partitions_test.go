@@ -40,7 +40,7 @@ func TestCreatePartitions(t *testing.T) {
 			if got.ErrorCode != c.code || !strings.Contains(text(got.ErrorMessage), c.says) {
 				t.Errorf("%s: code %d, %q; want %d, %q", c.name, got.ErrorCode, text(got.ErrorMessage), c.code, c.says)
 			}
-			after := w.image.TopicsByName["t"]
+			after := w.image.Topic("t")
 			if len(after.Partitions) != c.want || fmt.Sprint(after.Partitions[:2]) != fmt.Sprint(before.Partitions) {
 				t.Errorf("%s: partitions %v", c.name, after.Partitions)
 			}
@@ -62,7 +62,7 @@ func TestCreatePartitionsTwiceAndForValidation(t *testing.T) {
 	if resp := w.do(req).(*kmsg.CreatePartitionsResponse); resp.Topics[0].ErrorCode != 0 {
 		t.Errorf("validate_only: %+v", resp.Topics)
 	}
-	if n := len(w.image.TopicsByName["t"].Partitions); n != 2 {
+	if n := len(w.image.Topic("t").Partitions); n != 2 {
 		t.Errorf("%d partitions, want 2", n)
 	}
 }

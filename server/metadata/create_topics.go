@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +18,7 @@ import (
 func (d *Decider) createTopics(img *Image, req *kmsg.CreateTopicsRequest) Decision {
 	resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
 	resp.Topics = []kmsg.CreateTopicsResponseTopic{}
-	c := creation{img: img, names: collisions{img: img}, loads: d.countLoads(img), left: MaxPartitionsPerRequest}
+	c := creation{img: img, names: map[string]string{}, loads: d.countLoads(img), left: MaxPartitionsPerRequest}
 	var records []Record
 	for t, times := range eachOnce(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic }) {
 		if times > 1 {
@@ -30,7 +31,7 @@ func (d *Decider) createTopics(img *Image, req *kmsg.CreateTopicsRequest) Decisi
 			continue
 		}
 		c.left -= len(topic.Partitions)
-		c.names.add(topic.Name)
+		c.names[collisionKey(topic.Name)] = topic.Name
 		records = append(append(records, TopicCreated{*topic}), restoreRecords(topic)...)
 	}
 	if req.ValidateOnly {
@@ -42,8 +43,10 @@ func (d *Decider) createTopics(img *Image, req *kmsg.CreateTopicsRequest) Decisi
 // creation is the state of a CreateTopics request while its topics are decided. names and loads
 // include the topics that were decided before.
 type creation struct {
-	img   *Image
-	names collisions
+	img *Image
+	// names has the topics of this request by collisionKey. If it is nil, names may collide: unlike Kafka,
+	// RabbitMQ allows both a.b and a_b.
+	names map[string]string
 	loads loads
 	left  int // the number of partitions that the request may still create
 }
@@ -57,7 +60,7 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 	if t.Topic == MetadataTopic {
 		return nil, failf(kerr.InvalidRequest, "Topic '%s' cannot be created: the name is reserved for the cluster's metadata.", t.Topic)
 	}
-	if img.TopicsByName[t.Topic] != nil {
+	if img.Topic(t.Topic) != nil {
 		return nil, failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", t.Topic)
 	}
 	if t.Topic == registering.Topic { // no other topic's name may keep it out
@@ -65,7 +68,7 @@ func (d *Decider) newTopic(c *creation, t *kmsg.CreateTopicsRequestTopic) (*Topi
 		if t, f = d.registryTopicRequest(img, t); f != nil {
 			return nil, f
 		}
-	} else if other := c.names.find(t.Topic); other != "" {
+	} else if other := cmp.Or(c.img.collision(t.Topic), c.names[collisionKey(t.Topic)]); other != "" && c.names != nil {
 		return nil, failf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", t.Topic, other)
 	}
 	if f := d.budget.work(d.creationWork(c, t)); f != nil {
@@ -270,7 +273,7 @@ func (d *Decider) Bootstrap(img *Image) []Record {
 			records = append(records, d.declare(img, own)...)
 		}
 	}
-	if img.Topics[CoordinatorTopic] == nil {
+	if img.TopicByID(CoordinatorTopic) == nil {
 		bare := *img
 		bare.Brokers = maps.Clone(img.Brokers)
 		maps.DeleteFunc(bare.Brokers, func(id raft.NodeID, _ Broker) bool { return !slices.Contains(d.Brokers, id) })

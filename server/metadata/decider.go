@@ -195,7 +195,7 @@ func (d *Decider) openBrokers(img *Image) []raft.NodeID {
 func (d *Decider) newTopicID(img *Image) TopicID {
 	for {
 		id := TopicID(d.uuid())
-		if img.Topics[id] == nil {
+		if img.TopicByID(id) == nil {
 			return id
 		}
 	}

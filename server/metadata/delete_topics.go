@@ -38,9 +38,9 @@ func (d *Decider) deleteTopics(img *Image, req *kmsg.DeleteTopicsRequest) Decisi
 		r := kmsg.NewDeleteTopicsResponseTopic()
 		r.Topic, r.TopicID, r.ErrorCode, r.ErrorMessage = wanted[i].Topic, wanted[i].TopicID, f.code(), f.text()
 		if f == nil {
-			name := img.Topics[id].Name
+			name := img.TopicByID(id).Name
 			r.Topic, r.TopicID = &name, id
-			records = append(records, img.topicDeletion(img.Topics[id])...)
+			records = append(records, img.topicDeletion(img.TopicByID(id))...)
 			deleted = append(deleted, name)
 			groups.add(name, queueing.ParseDeletedGroups(protocol.BytesTag(&wanted[i].UnknownTags, tagged.Groups)))
 		}
@@ -63,12 +63,12 @@ func (img *Image) topicDeletion(t *Topic) []Record {
 
 // groupDeletion returns the records that remove the configs and owners of a deleted topic's group.
 func (img *Image) groupDeletion(name, topic string) []Record {
-	group := resource{scope: ScopeGroup, group: name, set: img.GroupConfigs[name]}
-	owners := maps.Clone(img.Owners[name]) // its holds on other topics last as long as the group
+	group := resource{scope: ScopeGroup, group: name, set: img.GroupConfigs(name)}
+	owners := maps.Clone(img.Owners(name)) // its holds on other topics last as long as the group
 	maps.DeleteFunc(owners, func(key owner.Key, _ owner.Owner) bool {
 		return key.Topic == topic || key.Kind == owner.Route || key.Kind == owner.Schedule
 	})
-	return append(group.changes(nil), ownerRecords(name, img.Owners[name], owners)...)
+	return append(group.changes(nil), ownerRecords(name, img.Owners(name), owners)...)
 }
 
 // deletedGroups has the groups of tagged.Groups by name, each once.
@@ -91,7 +91,7 @@ func (all deletedGroups) records(img *Image) (records []Record) {
 			records = append(records, img.groupDeletion(name, all[name].topics[0])...)
 			continue
 		}
-		group := resource{scope: ScopeGroup, group: name, set: img.GroupConfigs[name]}
+		group := resource{scope: ScopeGroup, group: name, set: img.GroupConfigs(name)}
 		kept := maps.Clone(group.set)
 		for _, topic := range all[name].topics {
 			delete(kept, ShareFilterPrefix+topic)
@@ -116,7 +116,7 @@ func countDeletes(img *Image, wanted []kmsg.DeleteTopicsRequestTopic) map[TopicI
 // wantedTopic returns the topic with the given name, or with the given id if there is no name.
 func wantedTopic(img *Image, w kmsg.DeleteTopicsRequestTopic) *Topic {
 	if w.Topic != nil {
-		return img.TopicsByName[*w.Topic]
+		return img.Topic(*w.Topic)
 	}
 	return img.TopicByClientID(w.TopicID)
 }

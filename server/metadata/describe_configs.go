@@ -51,7 +51,7 @@ func (r *Resolver) describe(img *Image, asked *kmsg.DescribeConfigsRequestResour
 		if f := checkTopicName(asked.ResourceName); f != nil {
 			return nil, f
 		}
-		t := img.TopicsByName[asked.ResourceName]
+		t := img.Topic(asked.ResourceName)
 		if t == nil {
 			return nil, failf(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 		}
@@ -84,7 +84,7 @@ func (r *Resolver) describe(img *Image, asked *kmsg.DescribeConfigsRequestResour
 
 func (r *Resolver) describeGroup(img *Image, group string) []described {
 	all := describeTable(groupConfigs, func(d *ConfigDef) []level { return r.groupLevels(img, group, d) })
-	for _, name := range sortedKeys(img.GroupConfigs[group]) {
+	for _, name := range sortedKeys(img.GroupConfigs(group)) {
 		if d := groupConfigs.find(name); d != nil && d.Prefix != "" {
 			all = append(all, described{def: d, levels: r.groupLevels(img, group, d)})
 		}

@@ -190,7 +190,7 @@ func TestDescribeAfterDowngrade(t *testing.T) {
 			t.Errorf("%v %q: code %d", r.ResourceType, r.ResourceName, r.ErrorCode)
 		}
 	}
-	if got := NewResolver(w.config).TopicConfig(w.image, w.image.TopicsByName["t"]); !got.CleanupDelete {
+	if got := NewResolver(w.config).TopicConfig(w.image, w.image.Topic("t")); !got.CleanupDelete {
 		t.Errorf("%+v", got)
 	}
 }

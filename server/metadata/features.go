@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -162,8 +161,7 @@ func (d *Decider) Upgrade(img *Image, processes map[raft.NodeID]Process) []Recor
 	// Nobody knows whether the creators of these topics chose the number. More replicas lose nothing.
 	var following []TopicID
 	factor := d.defaultReplication(img)
-	for _, id := range slices.SortedFunc(maps.Keys(img.Topics), TopicID.Compare) {
-		t := img.Topics[id]
+	for id, t := range img.Topics() {
 		if len(t.Partitions[0].Target()) == factor && !t.Protected() && !img.Routing.Queue(t.Name).IsExclusive() {
 			following = append(following, id)
 		}

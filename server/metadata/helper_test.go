@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -96,7 +97,7 @@ func (w *world) create(name string, partitions int32, factor int16, configs ...s
 	if r.ErrorCode != 0 {
 		w.t.Fatalf("create %s: code %d, %s", name, r.ErrorCode, *r.ErrorMessage)
 	}
-	return w.image.TopicsByName[name]
+	return w.image.Topic(name)
 }
 
 func (w *world) tryCreate(topic kmsg.CreateTopicsRequestTopic) kmsg.CreateTopicsResponseTopic {
@@ -129,12 +130,21 @@ func text(s *string) string {
 }
 
 // equalImages compares two images. It ignores the history of the images. It also ignores the layout
-// of ACLs in memory, because that depends on the order in which they were made.
+// of trees in memory, because that depends on the order in which they were made.
 func equalImages(a, b *Image) bool {
 	if !slices.Equal(slices.Collect(a.ACLs.All()), slices.Collect(b.ACLs.All())) {
 		return false
 	}
+	same := func(x, y any) bool { return reflect.DeepEqual(x, y) }
+	if !same(maps.Collect(a.Topics()), maps.Collect(b.Topics())) ||
+		!same(maps.Collect(a.TopicsByName()), maps.Collect(b.TopicsByName())) ||
+		!same(maps.Collect(a.topics.dotted.All()), maps.Collect(b.topics.dotted.All())) ||
+		!same(maps.Collect(a.AllGroupConfigs()), maps.Collect(b.AllGroupConfigs())) ||
+		!same(maps.Collect(a.AllOwners()), maps.Collect(b.AllOwners())) {
+		return false
+	}
 	x, y := *a, *b
+	y.topics, y.groupConfigs, y.owners = x.topics, x.groupConfigs, x.owners
 	x.ACLs, y.ACLs, x.last, y.last = nil, nil, nil, nil
 	return reflect.DeepEqual(x, y)
 }

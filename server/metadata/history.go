@@ -47,7 +47,7 @@ func (img *Image) next(records []Record) *history {
 func (h *history) note(img *Image, r Record) {
 	topic := func(id TopicID) {
 		h.topics = appendOther(h.topics, id)
-		if t := img.Topics[id]; t != nil { // otherwise this entry has created it
+		if t := img.TopicByID(id); t != nil { // otherwise this entry has created it
 			h.names = appendOther(h.names, t.Name)
 		}
 	}

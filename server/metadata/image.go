@@ -8,12 +8,14 @@
 package metadata
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"maps"
 	"slices"
 	"strings"
 
+	"balsa/internal/immutable"
 	"balsa/protocol/acl"
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
@@ -39,7 +41,7 @@ const CoordinatorReplicas = 3
 func (id TopicID) String() string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
 // Compare orders topic ids bytewise.
-func (id TopicID) Compare(other TopicID) int { return slices.Compare(id[:], other[:]) }
+func (id TopicID) Compare(other TopicID) int { return bytes.Compare(id[:], other[:]) }
 
 // Broker is a registered broker.
 type Broker struct {
@@ -71,12 +73,9 @@ type Image struct {
 	Version       uint64 // Raft index of the last entry that had an effect
 	ClusterID     string
 	Brokers       map[raft.NodeID]Broker
-	Topics        map[TopicID]*Topic
-	TopicsByName  map[string]*Topic                 // includes OffsetsTopic
 	BrokerConfigs map[raft.NodeID]map[string]string // raft.NoNode: the dynamic defaults of all brokers
-	GroupConfigs  map[string]map[string]string
-	ClientMetrics map[string]map[string]string // configs of subscriptions to client metrics (KIP-714)
-	NextProducer  int64                        // the first producer id that no block contains yet
+	ClientMetrics map[string]map[string]string      // configs of subscriptions to client metrics (KIP-714)
+	NextProducer  int64                             // the first producer id that no block contains yet
 	// Unregistered are the brokers that were removed from the cluster and have not registered
 	// again. They get no replicas, not even if they are among the initial brokers.
 	Unregistered map[raft.NodeID]bool
@@ -85,25 +84,23 @@ type Image struct {
 	ACLs         *acl.Set                            // never nil
 	SCRAM        map[string]map[int8]SCRAMCredential // by user and mechanism, such as SCRAMSHA256
 	Tokens       map[string]DelegationToken          // by id; includes expired ones, until they are removed
-	// Owners has the users for whom the broker acts on the holds and routes of groups, by group.
-	Owners map[string]map[owner.Key]owner.Owner
 	// Settings has the cluster settings that each node declares, and under raft.NoNode those in effect.
 	Settings map[raft.NodeID]Settings
 	// Routing has the exchanges, bindings, declared queues and consumers of AMQP.
 	Routing routing.Topology
 
-	tombstones tombstones // see Removed
-	last       *history   // what the last entry changed; nil: unknown
+	topics       topics
+	groupConfigs immutable.Map[string, map[string]string]
+	owners       immutable.Map[string, map[owner.Key]owner.Owner] // by group
+	tombstones   tombstones                                       // see Removed
+	last         *history                                         // what the last entry changed; nil: unknown
 }
 
 // NewImage returns the image of an empty cluster.
 func NewImage() *Image {
 	return &Image{
 		Brokers:       map[raft.NodeID]Broker{},
-		Topics:        map[TopicID]*Topic{},
-		TopicsByName:  map[string]*Topic{},
 		BrokerConfigs: map[raft.NodeID]map[string]string{},
-		GroupConfigs:  map[string]map[string]string{},
 		ClientMetrics: map[string]map[string]string{},
 		Unregistered:  map[raft.NodeID]bool{},
 		Features:      map[string]int16{},
@@ -112,13 +109,16 @@ func NewImage() *Image {
 		SCRAM:         map[string]map[int8]SCRAMCredential{},
 		Tokens:        map[string]DelegationToken{},
 		Settings:      map[raft.NodeID]Settings{},
-		Owners:        map[string]map[owner.Key]owner.Owner{},
+
+		topics:       noTopics(),
+		groupConfigs: immutable.NewMap[string, map[string]string](strings.Compare),
+		owners:       immutable.NewMap[string, map[owner.Key]owner.Owner](strings.Compare),
 	}
 }
 
 // Partition returns a partition. ok is false if there is no such topic or partition.
 func (img *Image) Partition(id TopicID, p int32) (partition Partition, ok bool) {
-	t := img.Topics[id]
+	t := img.TopicByID(id)
 	if t == nil || p < 0 || int(p) >= len(t.Partitions) {
 		return Partition{}, false
 	}
@@ -130,8 +130,11 @@ func (img *Image) SortedBrokers() []Broker {
 	return slices.SortedFunc(maps.Values(img.Brokers), func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// SortedTopics returns the topics that clients see, including internal ones, in the order of their
-// names.
+// SortedTopics returns the topics of TopicsByName.
 func (img *Image) SortedTopics() []*Topic {
-	return slices.SortedFunc(maps.Values(img.TopicsByName), func(a, b *Topic) int { return strings.Compare(a.Name, b.Name) })
+	all := make([]*Topic, 0, img.TopicCount())
+	for _, t := range img.TopicsByName() {
+		all = append(all, t)
+	}
+	return all
 }

@@ -50,13 +50,13 @@ func keepPauses(present, configs map[string]string) {
 // Placement returns the rule for the partitions of a queue's messages. The metadata does not say which
 // groups read a queue, so only the limits of the group with its name count.
 func (img *Image) Placement(queue string) queueing.Placement {
-	t := img.TopicsByName[queue]
+	t := img.Topic(queue)
 	if t == nil || len(t.Partitions) == 1 {
 		return queueing.Placement{Partitions: 1}
 	}
 	return queueing.Placement{
 		Partitions: len(t.Partitions), Content: t.Configs["queue.deduplication"] == "content",
-		Keyless: keylimit.LimitsKeyless(img.GroupConfigs[queue]),
+		Keyless: keylimit.LimitsKeyless(img.GroupConfigs(queue)),
 	}
 }
 

@@ -52,11 +52,11 @@ func ListConfigResources(img *Image, req *kmsg.ListConfigResourcesRequest) *kmsg
 func (img *Image) configResources(kind kmsg.ConfigResourceType) []string {
 	switch kind {
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return slices.DeleteFunc(slices.Sorted(maps.Keys(img.GroupConfigs)), tooLongForClients)
+		return slices.DeleteFunc(slices.Collect(img.groupConfigs.Keys()), tooLongForClients)
 	case configResourceClientMetrics:
 		return slices.DeleteFunc(slices.Sorted(maps.Keys(img.ClientMetrics)), tooLongForClients)
 	case kmsg.ConfigResourceTypeTopic:
-		return slices.Sorted(maps.Keys(img.TopicsByName))
+		return slices.Collect(img.TopicNames())
 	}
 	var ids []string // of brokers, and of their loggers
 	for _, b := range img.SortedBrokers() {

@@ -46,7 +46,7 @@ func TestConfigsOfAMirror(t *testing.T) {
 	}
 	w.do(alterAll(onTopic, "m"))
 	want := map[string]string{source: someSource, promoted: "5"}
-	if got := w.image.TopicsByName["m"].Configs; !maps.Equal(got, want) {
+	if got := w.image.Topic("m").Configs; !maps.Equal(got, want) {
 		t.Errorf("after AlterConfigs: %v", got)
 	}
 	if got := describe(w, 4, onTopic, "m", source, promoted).Configs; len(got) > 0 {

@@ -39,16 +39,7 @@ func (img *Image) TopicByClientID(id TopicID) *Topic {
 	case OffsetsTopicID:
 		id = CoordinatorTopic
 	}
-	return img.Topics[id]
-}
-
-// nameShards makes the coordinator shards visible as OffsetsTopic. Early releases allowed users to
-// create a topic of that name. Such a topic keeps the name until it is deleted.
-func (b *builder) nameShards(t *Topic) {
-	t.Name = OffsetsTopic
-	if named := b.image.TopicsByName[OffsetsTopic]; named == nil || named.Internal() {
-		b.image.TopicsByName[OffsetsTopic] = t
-	}
+	return img.TopicByID(id)
 }
 
 // offsetsTopicConfig returns the configs that Kafka sets when it creates the topic. Tools look at

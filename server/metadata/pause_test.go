@@ -25,8 +25,8 @@ func TestAlterConfigsEndsAPauseOnlyByName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if w.apply(d.Records); keylimit.Paused(w.image.GroupConfigs["g"], "jobs") != c.paused {
-			t.Errorf("after %s=false the configs are %v", c.name, w.image.GroupConfigs["g"])
+		if w.apply(d.Records); keylimit.Paused(w.image.GroupConfigs("g"), "jobs") != c.paused {
+			t.Errorf("after %s=false the configs are %v", c.name, w.image.GroupConfigs("g"))
 		}
 	}
 }

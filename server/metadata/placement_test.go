@@ -69,7 +69,7 @@ func TestManyTopicsAreEven(t *testing.T) {
 		w.create(fmt.Sprintf("t%d", i), 1, 3)
 	}
 	var all []Partition
-	for _, topic := range w.image.Topics {
+	for _, topic := range w.image.Topics() {
 		all = append(all, topic.Partitions...)
 	}
 	replicas, leaders := countPartitions(all)
@@ -99,7 +99,7 @@ func TestMorePartitionsStayEven(t *testing.T) {
 	for range 9 {
 		req := addPartitions("t", int32(len(topic.Partitions)+3))
 		w.do(req)
-		topic = w.image.TopicsByName["t"]
+		topic = w.image.Topic("t")
 		checkDistinct(t, topic.Partitions, 3)
 		replicas, leaders := countPartitions(topic.Partitions)
 		if spread(replicas, 5) > 1 || spread(leaders, 5) > 1 {
@@ -220,7 +220,7 @@ func TestPlacementIsDeterministic(t *testing.T) {
 func TestCoordinatorShardsAreSpreadBeforeAnyoneRegisters(t *testing.T) {
 	for brokers := 1; brokers <= 5; brokers++ {
 		w := newWorld(t, brokers)
-		shards := w.image.Topics[CoordinatorTopic].Partitions
+		shards := w.image.TopicByID(CoordinatorTopic).Partitions
 		checkDistinct(t, shards, min(3, brokers))
 		replicas, leaders := countPartitions(shards)
 		if spread(replicas, brokers) > 1 || spread(leaders, brokers) > 1 {

@@ -17,9 +17,9 @@ import (
 
 // resourceOf returns the topic or group that has the config of a queue's setting.
 func (img *Image) resourceOf(q *routing.Queue, s *queueing.Setting) resource {
-	t := img.TopicsByName[q.Name.Topic()]
+	t := img.Topic(q.Name.Topic())
 	if s.OfGroup {
-		return resource{scope: ScopeGroup, group: t.Name, table: groupConfigs, set: img.GroupConfigs[t.Name]}
+		return resource{scope: ScopeGroup, group: t.Name, table: groupConfigs, set: img.GroupConfigs(t.Name)}
 	}
 	return resource{scope: ScopeTopic, topic: t, table: topicConfigs, set: t.Configs}
 }
@@ -35,7 +35,7 @@ func fits(q *routing.Queue, configs map[string]string) bool {
 func (img *Image) followPolicies(
 	old *routing.Queue, before routing.Topology, q *routing.Queue, after routing.Topology,
 ) (records []Record) {
-	if !fits(q, img.TopicsByName[q.Name.Topic()].Configs) {
+	if !fits(q, img.Topic(q.Name.Topic()).Configs) {
 		return nil
 	}
 	next := q
@@ -93,7 +93,7 @@ func (a *alterations) alter(img *Image, res *resource, configs map[string]string
 	name, ofTopic := res.group, configs
 	if res.scope == ScopeTopic {
 		name = res.topic.Name
-	} else if t := img.TopicsByName[name]; t != nil {
+	} else if t := img.Topic(name); t != nil {
 		ofTopic = t.Configs
 	}
 	q := img.Routing.Queue(name)

@@ -142,7 +142,7 @@ func TestSourcesDoNotOverwriteEachOther(t *testing.T) {
 		if ceiling >= 0 {
 			want = min(want, ceiling)
 		}
-		if got := d.image.TopicsByName["q"].Configs[queueing.ConfigMaxMessages]; got != fmt.Sprint(want) {
+		if got := d.image.Topic("q").Configs[queueing.ConfigMaxMessages]; got != fmt.Sprint(want) {
 			t.Fatalf("policy %d, ceiling %d, altered %d: got %s, want %d", policy, ceiling, altered, got, want)
 		}
 	}
@@ -190,7 +190,7 @@ func TestSourcesOfTheTTL(t *testing.T) {
 func TestAlterationThatIsOnlyInTheConfig(t *testing.T) {
 	d := declare(t, nil)
 	d.image = d.image.Apply(d.image.Version+1, []Record{ConfigChanged{
-		Scope: ScopeTopic, Topic: d.image.TopicsByName["q"].ID, Key: "queue.max.messages", Value: new("5"),
+		Scope: ScopeTopic, Topic: d.image.Topic("q").ID, Key: "queue.max.messages", Value: new("5"),
 	}})
 	d.policy(false, "max-length", 1000)
 	d.policy(false, "", -1)
@@ -204,7 +204,7 @@ func TestWritingConfigsBackAltersNothing(t *testing.T) {
 	d := declare(t, nil)
 	d.policy(false, "max-length", 5)
 	resource := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "q"}
-	for name, value := range d.image.TopicsByName["q"].Configs {
+	for name, value := range d.image.Topic("q").Configs {
 		resource.Configs = append(resource.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	}
 	resource.Configs = append(resource.Configs,
@@ -237,7 +237,7 @@ func (d *oneQueue) forget() *routing.Queue {
 	saved, order := d.image.Routing.Queue("q"), RestoreOrder{}.String()
 	d.image = d.image.Apply(d.image.Version+1, []Record{
 		routingChanged{routing.Change{Entry: saved, Removed: true}},
-		ConfigChanged{Scope: ScopeTopic, Topic: d.image.TopicsByName["q"].ID, Key: ConfigRestore, Value: &order},
+		ConfigChanged{Scope: ScopeTopic, Topic: d.image.Topic("q").ID, Key: ConfigRestore, Value: &order},
 	})
 	return saved
 }

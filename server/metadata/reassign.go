@@ -47,13 +47,13 @@ func (d *Decider) alterPartitionReassignments(img *Image, req *kmsg.AlterPartiti
 func (d *Decider) choosesReplicas(img *Image, r *PartitionChanged, asked []int32) (record Record, ok bool) {
 	had := len(r.Partition.Original())
 	chooses := asked != nil && (len(asked) < had || len(asked) > max(had, d.defaultReplication(img)))
-	return defaultReplicasSet{topics: []TopicID{r.Topic}}, chooses && img.Topics[r.Topic].DefaultReplicas
+	return defaultReplicasSet{topics: []TopicID{r.Topic}}, chooses && img.TopicByID(r.Topic).DefaultReplicas
 }
 
 // reassign returns the record that starts a reassignment to replicas, or cancels one if replicas is
 // nil. It returns no record if nothing changes.
 func (d *Decider) reassign(img *Image, name string, number int32, replicas []int32, mayResize bool) (*PartitionChanged, *failure) {
-	topic := img.TopicsByName[name]
+	topic := img.Topic(name)
 	if topic == nil {
 		return nil, failf(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
 	}

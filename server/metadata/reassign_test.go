@@ -68,7 +68,7 @@ func ids(n ...raft.NodeID) []raft.NodeID { return n }
 func TestReassignmentSteps(t *testing.T) {
 	w := newWorld(t, 4)
 	w.tryCreate(byHand("t", []int32{1, 2}))
-	id := w.image.TopicsByName["t"].ID
+	id := w.image.Topic("t").ID
 	for i, step := range []struct {
 		to       []int32 // nil cancels
 		done     []int32 // if set, the leader reports these members
@@ -97,14 +97,14 @@ func TestReassignmentSteps(t *testing.T) {
 		{replicas: ids(2, 3)}, // no replica had joined, so this completes at once
 		{to: []int32{}, code: kerr.InvalidReplicaAssignment.Code, replicas: ids(2, 3)},
 	} {
-		before := w.image.TopicsByName["t"].Partitions[0]
+		before := w.image.Topic("t").Partitions[0]
 		var code int16
 		if step.done != nil {
 			code = w.report(report(id, 0, before.Epoch, step.done...)).ErrorCode
 		} else {
 			code, _ = w.reassign(reassignment("t", 0, step.to...))
 		}
-		got := w.image.TopicsByName["t"].Partitions[0]
+		got := w.image.Topic("t").Partitions[0]
 		if code != step.code || !reflect.DeepEqual(got.Replicas, step.replicas) ||
 			!reflect.DeepEqual(got.Adding, step.adding) || !reflect.DeepEqual(got.Removing, step.removing) {
 			t.Fatalf("step %d: code %d and %+v, want %+v", i, code, got, step)
@@ -116,7 +116,7 @@ func TestReassignmentSteps(t *testing.T) {
 		if got.Epoch != epoch {
 			t.Fatalf("step %d: epoch %d, want %d", i, got.Epoch, epoch)
 		}
-		if !reflect.DeepEqual(w.image.Topics[id], w.image.TopicsByName["t"]) {
+		if !reflect.DeepEqual(w.image.TopicByID(id), w.image.Topic("t")) {
 			t.Fatalf("step %d: topic by id and by name differ", i)
 		}
 	}
@@ -151,7 +151,7 @@ func TestReassignmentRefused(t *testing.T) {
 func TestCompletionRefused(t *testing.T) {
 	w := newWorld(t, 3)
 	w.tryCreate(byHand("t", []int32{1, 2}))
-	topic := w.image.TopicsByName["t"].ID
+	topic := w.image.Topic("t").ID
 	w.reassign(reassignment("t", 0, 1, 3))
 	if p := w.report(report(topic, 0, 0, 1, 3)); p.ErrorCode != kerr.InvalidUpdateVersion.Code {
 		t.Errorf("of an earlier reassignment: code %d", p.ErrorCode)
@@ -201,12 +201,12 @@ func TestTopicOperationsDuringReassignment(t *testing.T) {
 	if r := w.do(addPartitions("t", 2)).(*kmsg.CreatePartitionsResponse).Topics[0]; r.ErrorCode != 0 {
 		t.Fatalf("code %d", r.ErrorCode)
 	}
-	if p := w.image.TopicsByName["t"].Partitions; len(p) != 2 || len(p[1].Replicas) != 3 || !p[0].Reassigning() {
+	if p := w.image.Topic("t").Partitions; len(p) != 2 || len(p[1].Replicas) != 3 || !p[0].Reassigning() {
 		t.Errorf("partitions %+v", p)
 	}
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Version, req.TopicNames = 5, []string{"t"}
-	if r := w.do(req).(*kmsg.DeleteTopicsResponse).Topics[0]; r.ErrorCode != 0 || w.image.TopicsByName["t"] != nil {
+	if r := w.do(req).(*kmsg.DeleteTopicsResponse).Topics[0]; r.ErrorCode != 0 || w.image.Topic("t") != nil {
 		t.Errorf("delete: code %d", r.ErrorCode)
 	}
 }

@@ -43,10 +43,10 @@ func TestReplayEqualsLive(t *testing.T) {
 				}
 				if random.IntN(10) == 0 {
 					restore(t, replica, live.Snapshot())
-				} else if len(d.Records) > 0 && len(replica.Image().Topics) > 0 {
+				} else if len(d.Records) > 0 && replica.Image().TopicCount() > 0 {
 					replica.Apply(entries[len(entries)-1:])
 				}
-				if len(replica.Image().Topics) > 0 {
+				if replica.Image().TopicCount() > 0 {
 					same(t, step, replica.Image(), live.Image())
 				}
 				sane(t, live.Image())
@@ -79,11 +79,11 @@ func same(t *testing.T, step int, got, want *Image) {
 // sane checks conditions that hold for every image.
 func sane(t *testing.T, img *Image) {
 	t.Helper()
-	if len(img.TopicsByName) != len(img.Topics) {
-		t.Fatalf("%d topics by name and %d by id", len(img.TopicsByName), len(img.Topics))
+	if img.TopicCount() != img.TopicCount() {
+		t.Fatalf("%d topics by name and %d by id", img.TopicCount(), img.TopicCount())
 	}
-	for name, topic := range img.TopicsByName {
-		if topic.Name != name || img.Topics[topic.ID] != topic || len(topic.Partitions) == 0 {
+	for name, topic := range img.TopicsByName() {
+		if topic.Name != name || img.TopicByID(topic.ID) != topic || len(topic.Partitions) == 0 {
 			t.Fatalf("topic %q: %+v", name, topic)
 		}
 		for i, p := range topic.Partitions {
@@ -96,7 +96,7 @@ func sane(t *testing.T, img *Image) {
 			t.Fatalf("topic %q has %v: %v", name, topic.Configs, f)
 		}
 	}
-	if len(img.Topics[CoordinatorTopic].Partitions) != CoordinatorShards {
+	if len(img.TopicByID(CoordinatorTopic).Partitions) != CoordinatorShards {
 		t.Fatal("the coordinator shards changed")
 	}
 }

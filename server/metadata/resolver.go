@@ -137,18 +137,18 @@ func (r *Resolver) GroupValue(img *Image, group, name string) string {
 // groupLevels returns the values of a group config on all levels, the effective one first.
 func (r *Resolver) groupLevels(img *Image, group string, d *ConfigDef) []level {
 	var levels []level
-	if v, ok := img.GroupConfigs[group][d.Name]; ok {
+	if v, ok := img.GroupConfigs(group)[d.Name]; ok {
 		levels = append(levels, level{name: d.Name, value: v, source: kmsg.ConfigSourceGroupConfig})
 	}
 	if d.Broker != "" {
 		levels = append(levels, r.brokerLevels(img, brokerConfigs.byName[d.Broker])...)
-		if t := img.TopicsByName[group]; d.Name == shareMaxLocks && t != nil && r.TopicConfig(img, t).CleanupAck {
+		if t := img.Topic(group); d.Name == shareMaxLocks && t != nil && r.TopicConfig(img, t).CleanupAck {
 			levels[len(levels)-1].value = strconv.Itoa(queueing.QueueMaxInFlight)
 		}
 		return levels
 	}
 	last := level{name: d.Name, value: d.Default, source: kmsg.ConfigSourceDefaultConfig}
-	if t := img.TopicsByName[group]; d.Name == shareAutoOffsetReset && t != nil && r.TopicConfig(img, t).CleanupAck {
+	if t := img.Topic(group); d.Name == shareAutoOffsetReset && t != nil && r.TopicConfig(img, t).CleanupAck {
 		last.value = "earliest" // a queue has the name of its group; see ShareConfig
 	}
 	return append(levels, last)

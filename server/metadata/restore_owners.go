@@ -19,15 +19,15 @@ type PastOwner struct {
 // RouteOwner returns the owner of a group's dead-letter topic. now is a later image: its ACLs
 // decide whether the owner may still copy the records of a topic there.
 func (img *Image) RouteOwner(now *Image, group, topic string) PastOwner {
-	o, owned := img.Owners[group][owner.TheRoute()]
-	target := img.GroupConfigs[group][ConfigDeadLetterTopic]
+	o, owned := img.Owners(group)[owner.TheRoute()]
+	target := img.GroupConfigs(group)[ConfigDeadLetterTopic]
 	may := img.stillMay(now, o, kmsg.ACLOperationRead, topic) && img.stillMay(now, o, kmsg.ACLOperationWrite, target)
 	return PastOwner{o.User, owned && !may}
 }
 
 // ScheduleOwner is RouteOwner for a schedule of a queue.
 func (img *Image) ScheduleOwner(now *Image, queue, name string) PastOwner {
-	o, owned := img.Owners[queue][owner.OfSchedule(name)]
+	o, owned := img.Owners(queue)[owner.OfSchedule(name)]
 	return PastOwner{o.User, owned && !img.stillMay(now, o, kmsg.ACLOperationWrite, queue)}
 }
 

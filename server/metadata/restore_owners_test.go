@@ -30,8 +30,8 @@ func TestPastOwnersLapse(t *testing.T) {
 		"super user":    {owner: owner.Owner{User: ada.User, Super: true}, deleted: true},
 	} {
 		old, now := NewImage(), NewImage()
-		old.GroupConfigs["q"] = map[string]string{ConfigDeadLetterTopic: "letters"}
-		old.Owners["q"] = map[owner.Key]owner.Owner{owner.TheRoute(): c.owner, owner.OfSchedule("s"): c.owner}
+		old.SetGroupConfigs("q", map[string]string{ConfigDeadLetterTopic: "letters"})
+		old.SetOwners("q", map[owner.Key]owner.Owner{owner.TheRoute(): c.owner, owner.OfSchedule("s"): c.owner})
 		old.SCRAM["ada"] = map[int8]SCRAMCredential{SCRAMSHA256: {}}
 		if now.ACLs = now.ACLs.With(c.acls...); !c.deleted {
 			now.SCRAM = old.SCRAM

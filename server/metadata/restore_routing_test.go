@@ -51,8 +51,8 @@ func TestRestoreOfADeclaration(t *testing.T) {
 			t.Errorf("%+v: got %v and %v, want %q", c.entry, results, err, c.want)
 		}
 	}
-	if got := img.TopicsByName["restored"].Configs["retention.ms"]; got != "-1" || len(img.Topics) != 3 {
-		t.Errorf("the declaration has set retention.ms to %s, and there are %d topics", got, len(img.Topics))
+	if got := img.Topic("restored").Configs["retention.ms"]; got != "-1" || img.TopicCount() != 3 {
+		t.Errorf("the declaration has set retention.ms to %s, and there are %d topics", got, img.TopicCount())
 	}
 }
 

@@ -39,13 +39,13 @@ func routingRecords(changes []routing.Change) []Record {
 func (r *Resolver) Routing(img *Image) routing.State {
 	config := func(topic, name string) string {
 		if d := topicConfigs.find(name); d != nil {
-			return cmp.Or(img.TopicsByName[topic].Configs[name], r.unsetValue(img, d))
+			return cmp.Or(img.Topic(topic).Configs[name], r.unsetValue(img, d))
 		}
 		return r.GroupValue(img, topic, name)
 	}
 	kind := func(topic string) routing.TopicKind {
 		switch {
-		case img.TopicsByName[topic] == nil:
+		case img.Topic(topic) == nil:
 			return routing.NoTopic
 		case r.IsQueue(img, topic):
 			return routing.QueueTopic
@@ -68,7 +68,7 @@ func (r *Resolver) Routing(img *Image) routing.State {
 		}
 		return false
 	}
-	restored := func(topic string) bool { return img.TopicsByName[topic].Configs[ConfigRestore] != "" }
+	restored := func(topic string) bool { return img.Topic(topic).Configs[ConfigRestore] != "" }
 	return routing.State{
 		Topology: img.Routing, Version: img.Version, Kind: kind, Config: config, Denied: denied, Restored: restored,
 		Granted: granted,
@@ -109,7 +109,7 @@ func (d *Decider) alterRouting(img *Image, req *kmsg.IncrementalAlterConfigsRequ
 // carryOut returns the records of a plan. A queue's topic, group configs and declaration come and go
 // in one entry, so a failure leaves no part of it behind.
 func (d *Decider) carryOut(c *creation, op routing.Operation, plan routing.Plan) (records []Record, f *failure) {
-	if t := c.img.TopicsByName[plan.DeleteTopic]; t != nil {
+	if t := c.img.Topic(plan.DeleteTopic); t != nil {
 		if _, asked := op.Entry.(*routing.Queue); asked && op.Verb != routing.Expire &&
 			!d.resolver.deletesTopics(c.img) {
 			return nil, failf(kerr.TopicDeletionDisabled, "Topic deletion is disabled.")
@@ -158,7 +158,6 @@ func (d *Decider) createQueue(c *creation, q *routing.Queue) ([]Record, *failure
 	for name, value := range configs {
 		asked.Configs = append(asked.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
-	c.names.byKey = map[string]string{} // unlike Kafka, RabbitMQ allows both a.b and a_b
 	t, f := d.newTopic(c, &asked)
 	if f != nil {
 		return nil, f

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"testing"
 
@@ -69,14 +70,17 @@ func TestRoutingStaysConsistent(t *testing.T) {
 				if anew, _ := state.WithPolicies(q); fmt.Sprint(anew) != fmt.Sprint(q) {
 					t.Fatalf("%+v has not followed its policies: want %+v", q, anew)
 				}
-				got := fmt.Sprint(img.TopicsByName[q.Name.Topic()].Configs, img.GroupConfigs[q.Name.Topic()])
+				got := fmt.Sprint(img.Topic(q.Name.Topic()).Configs, img.GroupConfigs(q.Name.Topic()))
 				if want := fmt.Sprint(q.Configs()); got != want {
 					t.Fatalf("%+v has the configs %s, want %s", q, got, want)
 				}
 			}
 		}
-		if len(img.Topics) != queues || len(img.GroupConfigs) != queues {
-			t.Fatalf("%d queues have %d topics and %d groups", queues, len(img.Topics), len(img.GroupConfigs))
+		if img.TopicCount() != queues || len(maps.Collect(img.AllGroupConfigs())) != queues {
+			t.Fatalf(
+				"%d queues have %d topics and %d groups", queues, img.TopicCount(),
+				len(maps.Collect(img.AllGroupConfigs())),
+			)
 		}
 		restored, err := RestoreImage(img.Snapshot())
 		if err != nil || !bytes.Equal(restored.Snapshot(), img.Snapshot()) {
@@ -115,7 +119,7 @@ func TestPolicyReachesManyQueues(t *testing.T) {
 		Name: routing.Name{VHost: "shop", Name: "p"}, Pattern: `(?<!\.dlq)$`, ApplyTo: "queues",
 		Definition: amqp.Table{}.With("max-length", int64(7)).With("dead-letter-exchange", "failed"),
 	}})
-	for name, topic := range img.TopicsByName {
+	for name, topic := range img.TopicsByName() {
 		if topic.Configs[queueing.ConfigMaxMessages] != "7" {
 			t.Fatalf("%s has the configs %v", name, topic.Configs)
 		}

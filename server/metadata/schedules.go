@@ -40,7 +40,7 @@ func countSchedules(configs map[string]string) (n int) {
 // stampSchedules takes the configs of a group after a request. It checks the schedules that the
 // request changes, and gives them the form in which they are stored.
 func (d *Decider) stampSchedules(img *Image, group string, configs map[string]string) *failure {
-	before := img.GroupConfigs[group]
+	before := img.GroupConfigs(group)
 	if countSchedules(configs) > max(countSchedules(before), schedule.MaxPerQueue) {
 		return failf(kerr.PolicyViolation, "A queue can have %d schedules. Delete some of %s, or use another queue.",
 			schedule.MaxPerQueue, group)
@@ -68,7 +68,7 @@ func (d *Decider) stampSchedule(img *Image, queue, name, value string) (schedule
 	if err = cmp.Or(schedule.CheckName(name), err); err != nil {
 		return schedule.Stored{}, err
 	}
-	old, err := schedule.Read(img.GroupConfigs[queue][schedule.ConfigPrefix+name])
+	old, err := schedule.Read(img.GroupConfigs(queue)[schedule.ConfigPrefix+name])
 	exists := err == nil
 	next := old
 	if next.Paused = asked.Paused; !asked.Switch {
@@ -102,7 +102,7 @@ func (d *Decider) checkPriority(img *Image, queue string, headers map[string]str
 	if !ok {
 		return nil
 	}
-	checker := queueing.HeaderChecker{Ranks: d.resolver.TopicConfig(img, img.TopicsByName[queue]).MaxPriority > 0}
+	checker := queueing.HeaderChecker{Ranks: d.resolver.TopicConfig(img, img.Topic(queue)).MaxPriority > 0}
 	return checker.Add([]byte(priority.Header), []byte(value))
 }
 
@@ -132,9 +132,9 @@ func dropScheduleOwners(owners map[owner.Key]owner.Owner, configs map[string]str
 // deleteSchedules returns the records that delete the schedules of a queue, with their owners. A
 // later queue of the same name must not inherit them.
 func (img *Image) deleteSchedules(queue string) []Record {
-	group := resource{scope: ScopeGroup, group: queue, set: img.GroupConfigs[queue]}
-	configs, owners := maps.Clone(group.set), maps.Clone(img.Owners[queue])
+	group := resource{scope: ScopeGroup, group: queue, set: img.GroupConfigs(queue)}
+	configs, owners := maps.Clone(group.set), maps.Clone(img.Owners(queue))
 	maps.DeleteFunc(configs, func(name, _ string) bool { return isSchedule(name) })
 	dropScheduleOwners(owners, configs)
-	return append(group.changes(configs), ownerRecords(queue, img.Owners[queue], owners)...)
+	return append(group.changes(configs), ownerRecords(queue, img.Owners(queue), owners)...)
 }

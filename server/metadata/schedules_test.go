@@ -58,7 +58,7 @@ func TestLifeOfASchedule(t *testing.T) {
 	} {
 		hour++
 		r := w.alter(onGroup, "jobs", "share.schedule.s="+step.value)
-		s, err := schedule.Read(w.image.GroupConfigs["jobs"]["share.schedule.s"])
+		s, err := schedule.Read(w.image.GroupConfigs("jobs")["share.schedule.s"])
 		// Kafka's murmur2 of "abc" is 479470107.
 		if err != nil || r.ErrorCode != 0 || fmt.Sprint(s.Cron, " ", s.Value, " ", s.Paused) != step.want || s.Since.Hour() != step.since ||
 			s.Partition != 7 || s.Created != created {
@@ -68,7 +68,7 @@ func TestLifeOfASchedule(t *testing.T) {
 	}
 	w.alter(onGroup, "jobs", "share.ordering=key")
 	w.do(&kmsg.DeleteTopicsRequest{TopicNames: []string{"jobs"}})
-	if got := fmt.Sprint(w.image.GroupConfigs["jobs"]); got != "map[share.ordering:key]" {
+	if got := fmt.Sprint(w.image.GroupConfigs("jobs")); got != "map[share.ordering:key]" {
 		t.Errorf("after the queue is deleted: %s", got)
 	}
 }
@@ -108,7 +108,10 @@ func TestSchedulesWithoutAKeyShareAPartition(t *testing.T) {
 	w.create("jobs", 6, 1, "cleanup.policy", "ack")
 	for _, name := range []string{"a", "b", "c"} {
 		w.alter(onGroup, "jobs", schedule.ConfigPrefix+name+`={"cron":"@daily"}`)
-		if s, err := schedule.Read(w.image.GroupConfigs["jobs"][schedule.ConfigPrefix+name]); err != nil || s.Partition != 0 {
+		if s, err := schedule.Read(
+			w.image.GroupConfigs("jobs")[schedule.ConfigPrefix+name],
+		); err != nil ||
+			s.Partition != 0 {
 			t.Errorf("%s: partition %d, %v", name, s.Partition, err)
 		}
 	}

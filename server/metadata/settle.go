@@ -35,7 +35,7 @@ func (d *Decider) declare(img *Image, declared map[raft.NodeID]Settings) (record
 	}
 	v := vote{nodes: slices.Collect(maps.Values(declared)), first: !img.Remembers()}
 	// A cluster with topics is not being founded, although a new peer or a restored node has not registered.
-	isNew := !slices.ContainsFunc(slices.Collect(maps.Values(img.Topics)), func(t *Topic) bool { return !t.Internal() })
+	isNew := img.TopicCount() == 0 || img.TopicCount() == 1 && img.TopicByID(CoordinatorTopic) != nil
 	for _, id := range d.knownBrokers(img) {
 		_, registered := img.Brokers[id]
 		_, changes := declared[id]

@@ -230,7 +230,7 @@ func TestUpgradeTakesTheSafestSettings(t *testing.T) {
 	if got := w.start(2, nil).TopicConfig(w.image, usual).RetentionMs; got != -1 {
 		t.Errorf("node 2 keeps records for %d ms", got)
 	}
-	if !w.image.Topics[usual.ID].DefaultReplicas || w.image.Topics[single.ID].DefaultReplicas {
+	if !w.image.TopicByID(usual.ID).DefaultReplicas || w.image.TopicByID(single.ID).DefaultReplicas {
 		t.Error("only the topic with the default replication factor should follow it")
 	}
 }
@@ -253,7 +253,7 @@ func TestTopicFollowsTheDefaultUntilSomebodyChooses(t *testing.T) {
 		req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
 			{Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: step.replicas}}},
 		}
-		if w.do(req); w.image.TopicsByName["t"].DefaultReplicas != step.follows {
+		if w.do(req); w.image.Topic("t").DefaultReplicas != step.follows {
 			t.Errorf("after a move to %v: follows is %v", step.replicas, !step.follows)
 		}
 	}

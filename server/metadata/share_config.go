@@ -32,7 +32,7 @@ const ShareFilterPrefix = "share.filter."
 // ShareFilter returns the filter policy of a share group for a topic, or "" if the group gets all
 // records.
 func (img *Image) ShareFilter(group, topic string) string {
-	configs := img.GroupConfigs[group]
+	configs := img.GroupConfigs(group)
 	if len(configs) == 0 {
 		return ""
 	}
@@ -43,7 +43,7 @@ func (img *Image) ShareFilter(group, topic string) string {
 // order. They need not exist.
 func (img *Image) Subscriptions(queue string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for config := range img.GroupConfigs[queue] {
+		for config := range img.GroupConfigs(queue) {
 			if name, filters := strings.CutPrefix(config, ShareFilterPrefix); filters && name != queue && !yield(name) {
 				return
 			}
@@ -97,7 +97,7 @@ func (r *Resolver) ShareConfig(img *Image, group string, queue bool) ShareConfig
 	if number("share.delivery.count.limit") > math.MaxInt16 {
 		c.DeliveryLimit = 0
 	}
-	if _, set := img.GroupConfigs[group][shareAutoOffsetReset]; queue && !set {
+	if _, set := img.GroupConfigs(group)[shareAutoOffsetReset]; queue && !set {
 		c.Start = ShareStart{Earliest: true}
 	}
 	if queue && r.groupLevels(img, group, groupConfigs.byName[shareMaxLocks])[0].source == kmsg.ConfigSourceDefaultConfig {

@@ -21,12 +21,12 @@ func TestShareConfig(t *testing.T) {
 	if got := r.ShareConfig(img, "g", true).MaxLocks; got != 120_000 {
 		t.Errorf("a queue has at most %d messages in flight", got)
 	}
-	img.GroupConfigs["g"] = map[string]string{
+	img.SetGroupConfigs("g", map[string]string{
 		"share.auto.offset.reset": "by_duration:P1DT2H3M4.5S", "share.record.lock.duration.ms": "43200000",
 		"share.delivery.count.limit": "32767", "share.ordering": "key", "share.isolation.level": "read_committed",
 		"errors.deadletterqueue.topic.name": "dead", "errors.deadletterqueue.copy.record.enable": "false",
 		"share.renew.acknowledge.enable": "false", "share.partition.max.record.locks": "120000",
-	}
+	})
 	want = ShareConfig{
 		Start:        ShareStart{Ago: 26*time.Hour + 3*time.Minute + 4500*time.Millisecond},
 		LockDuration: 12 * time.Hour, DeliveryLimit: 32767, MaxLocks: 120_000, ReadCommitted: true, KeyOrder: true,
@@ -59,7 +59,7 @@ func TestNoDeliveryLimit(t *testing.T) {
 	c := config.Default()
 	r, img := NewResolver(&c), NewImage()
 	for value, want := range map[string]int16{"32767": 32767, "32768": 0} {
-		img.GroupConfigs["g"] = map[string]string{"share.delivery.count.limit": value}
+		img.SetGroupConfigs("g", map[string]string{"share.delivery.count.limit": value})
 		if got := r.ShareConfig(img, "g", true).DeliveryLimit; got != want {
 			t.Errorf("%s is the limit %d, want %d", value, got, want)
 		}

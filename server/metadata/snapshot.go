@@ -54,10 +54,10 @@ func (img *Image) records() []Record {
 	for _, b := range img.SortedBrokers() {
 		records = append(records, BrokerRegistered{b})
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(img.Topics), TopicID.Compare) {
-		t := *img.Topics[id]
+	for id, stored := range img.Topics() {
+		t := *stored
 		if t.Internal() {
-			t.Name = "" // Apply sets the name again, see nameShards
+			t.Name = "" // Apply sets the name again
 		}
 		records = append(records, TopicCreated{t})
 		for i, p := range t.Partitions {
@@ -69,8 +69,8 @@ func (img *Image) records() []Record {
 	for _, broker := range slices.Sorted(maps.Keys(img.BrokerConfigs)) {
 		records = appendConfigs(records, img.BrokerConfigs[broker], ConfigChanged{Scope: ScopeBroker, Broker: broker})
 	}
-	for _, group := range slices.Sorted(maps.Keys(img.GroupConfigs)) {
-		records = appendConfigs(records, img.GroupConfigs[group], ConfigChanged{Scope: ScopeGroup, Group: group})
+	for group, configs := range img.AllGroupConfigs() {
+		records = appendConfigs(records, configs, ConfigChanged{Scope: ScopeGroup, Group: group})
 	}
 	for _, name := range slices.Sorted(maps.Keys(img.ClientMetrics)) {
 		records = appendConfigs(records, img.ClientMetrics[name], ConfigChanged{Scope: ScopeClientMetrics, Subscription: name})
@@ -112,8 +112,8 @@ func (img *Image) securityRecords(records []Record) []Record {
 	for _, id := range slices.Sorted(maps.Keys(img.Tokens)) {
 		records = append(records, TokenSet{img.Tokens[id]})
 	}
-	for _, group := range sortedKeys(img.Owners) {
-		records = append(records, ownerRecords(group, nil, img.Owners[group])...)
+	for group, owners := range img.AllOwners() {
+		records = append(records, ownerRecords(group, nil, owners)...)
 	}
 	return records
 }

@@ -52,11 +52,14 @@ func TestTieringRules(t *testing.T) {
 		if (r.ErrorCode == kerr.InvalidConfig.Code) != (c.says != "") || !strings.Contains(text(r.ErrorMessage), c.says) {
 			t.Errorf("%+v: code %d, %q", c, r.ErrorCode, text(r.ErrorMessage))
 		}
-		got := w.decider.resolver.TopicConfig(w.image, w.image.TopicsByName["t"])
+		got := w.decider.resolver.TopicConfig(w.image, w.image.Topic("t"))
 		if got.Tiered != c.tiered || c.after > 0 && got.LocalRetentionMs != c.after.Milliseconds() {
 			t.Errorf("%+v: tiered %v, local retention %d", c, got.Tiered, got.LocalRetentionMs)
 		}
-		if shown := w.decider.resolver.topicLevels(w.image, w.image.TopicsByName["t"], topicConfigs.byName[configTiered])[0].value; isTrue(shown) != c.tiered {
+		if shown := w.decider.resolver.topicLevels(w.image, w.image.Topic("t"),
+			topicConfigs.byName[configTiered])[0].value; isTrue(
+			shown,
+		) != c.tiered {
 			t.Errorf("%+v: clients see %s", c, shown)
 		}
 	}
@@ -97,7 +100,7 @@ func TestRestoreOrder(t *testing.T) {
 		}
 	}
 	w.alter(onTopic, "t", "retention.ms=5")
-	if got, ok := w.image.TopicsByName["t"].RestoreOrder(); !ok || got != order {
+	if got, ok := w.image.Topic("t").RestoreOrder(); !ok || got != order {
 		t.Errorf("the order is %+v", got)
 	}
 }

@@ -66,7 +66,7 @@ func (img *Image) tombstonesAfter(records []Record) tombstones {
 		switch r := r.(type) {
 		case TopicDeleted:
 			deleted := tombstone{topic: r.ID, node: raft.NoNode}
-			if t := img.Topics[r.ID]; t != nil && img.Routing.Queue(t.Name).IsExclusive() {
+			if t := img.TopicByID(r.ID); t != nil && img.Routing.Queue(t.Name).IsExclusive() {
 				next.exclusive = next.exclusive.with(deleted, maxExclusiveTombstones)
 			} else {
 				next.durable = next.durable.with(deleted, maxTombstones)

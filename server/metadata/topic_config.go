@@ -68,7 +68,7 @@ func (c *TopicConfig) FlushEveryAppend() bool { return c.FlushMessages <= 1 }
 // IsQueue says whether a topic exists and has cleanup.policy=ack. It costs much less than
 // TopicConfig.
 func (r *Resolver) IsQueue(img *Image, topic string) bool {
-	t := img.TopicsByName[topic]
+	t := img.Topic(topic)
 	return t != nil && !t.Internal() && slices.Contains(splitList(r.topicValue(img, t, "cleanup.policy")), "ack")
 }
 

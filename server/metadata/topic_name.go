@@ -57,32 +57,18 @@ func legalInTopicName(c byte) bool {
 // because metrics cannot tell them apart.
 func collisionKey(name string) string { return strings.ReplaceAll(name, ".", "_") }
 
-// collisions finds topics by collisionKey. It visits all topics at the first name with one of the
-// two characters, and keeps the result for the rest of the request.
-type collisions struct {
-	img   *Image
-	byKey map[string]string
-}
+// dottedKey orders a name with a dot directly after its collisionKey. Several may have the same one,
+// because AMQP allows both a.b_c and a_b.c.
+func dottedKey(name string) string { return collisionKey(name) + " " + name }
 
-// find returns the existing topic that collides with name, or "".
-func (c *collisions) find(name string) string {
-	if !strings.ContainsAny(name, "._") {
-		return ""
+// collision returns a topic of the image that collides with a name, or "".
+func (img *Image) collision(name string) string {
+	key := collisionKey(name)
+	if img.Topic(key) != nil {
+		return key
 	}
-	if c.byKey == nil {
-		c.byKey = map[string]string{}
-		for existing := range c.img.TopicsByName {
-			if strings.ContainsAny(existing, "._") {
-				c.byKey[collisionKey(existing)] = existing
-			}
-		}
+	if next := img.topics.dotted.Ceiling(key + " "); collisionKey(next) == key {
+		return next
 	}
-	return c.byKey[collisionKey(name)]
-}
-
-// add records a topic that this request creates.
-func (c *collisions) add(name string) {
-	if c.byKey != nil {
-		c.byKey[collisionKey(name)] = name
-	}
+	return ""
 }

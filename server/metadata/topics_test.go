@@ -119,7 +119,7 @@ func TestCreateTopicsRefuses(t *testing.T) {
 func TestCreateTopicAnswersWithWhatItHas(t *testing.T) {
 	w := newWorld(t, 3)
 	got := w.tryCreate(topicRequest("t", 5, 2, "retention.ms", "1000", "cleanup.policy", "compact"))
-	topic := w.image.TopicsByName["t"]
+	topic := w.image.Topic("t")
 	if got.ErrorCode != 0 || got.NumPartitions != 5 || got.ReplicationFactor != 2 || got.TopicID != topic.ID || got.TopicID == [16]byte{} {
 		t.Errorf("answer %+v for topic %+v", got, topic)
 	}
@@ -180,7 +180,7 @@ func TestCreateTopicByHand(t *testing.T) {
 		t.Errorf("answer %+v", got)
 	}
 	want := []Partition{{Replicas: []raft.NodeID{3, 1}}, {Replicas: []raft.NodeID{2, 3}}}
-	if p := w.image.TopicsByName["t"].Partitions; !reflect.DeepEqual(p, want) {
+	if p := w.image.Topic("t").Partitions; !reflect.DeepEqual(p, want) {
 		t.Errorf("placed %+v, want %+v", p, want)
 	}
 }
@@ -213,7 +213,7 @@ func TestCreateTopicsInOneRequest(t *testing.T) {
 	if fmt.Sprint(got) != want {
 		t.Errorf("answers %v, want %s", got, want)
 	}
-	if n := len(w.image.TopicsByName) - 1; n != 3 {
+	if n := w.image.TopicCount() - 1; n != 3 {
 		t.Errorf("%d topics, want 3", n)
 	}
 }
@@ -278,8 +278,8 @@ func TestDeleteTopics(t *testing.T) {
 				t.Errorf("%s, topic %d: deleted %q with id %v, want both", tc.what, i, text(r.Topic), r.TopicID)
 			}
 		}
-		if len(w.image.TopicsByName) != tc.left+1 || len(w.image.Topics) != tc.left+1 {
-			t.Errorf("%s: %d topics are left, want %d", tc.what, len(w.image.TopicsByName)-1, tc.left)
+		if w.image.TopicCount() != tc.left+1 || w.image.TopicCount() != tc.left+1 {
+			t.Errorf("%s: %d topics are left, want %d", tc.what, w.image.TopicCount()-1, tc.left)
 		}
 	}
 }
@@ -305,7 +305,8 @@ func TestDeleteTopicsDisabled(t *testing.T) {
 		a := "a"
 		req := kmsg.NewPtrDeleteTopicsRequest()
 		req.Version, req.TopicNames, req.Topics = version, []string{a}, []kmsg.DeleteTopicsRequestTopic{{Topic: &a}}
-		if resp := w.do(req).(*kmsg.DeleteTopicsResponse); resp.Topics[0].ErrorCode != code || w.image.TopicsByName["a"] == nil {
+		if resp := w.do(req).(*kmsg.DeleteTopicsResponse); resp.Topics[0].ErrorCode != code ||
+			w.image.Topic("a") == nil {
 			t.Errorf("v%d: %+v", version, resp.Topics)
 		}
 	}

@@ -163,7 +163,7 @@ func (u *usage) follow(img *Image) {
 }
 
 func (u *usage) addGroup(img *Image, group string, sign int64) {
-	configs, owners := img.GroupConfigs[group], img.Owners[group]
+	configs, owners := img.GroupConfigs(group), img.Owners(group)
 	if len(configs)+len(owners) == 0 {
 		return
 	}

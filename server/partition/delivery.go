@@ -63,8 +63,8 @@ func (m *Manager) groupConfig(p *Partition, group string) delivery.GroupConfig {
 		},
 		ReadCommitted:   c.ReadCommitted,
 		DeadLetterTopic: c.DeadLetterTopic, DeadLetterCopies: c.DeadLetterCopies,
-		Filter: image.ShareFilter(group, p.Topic), Fair: c.Fair, Limits: keylimit.Read(image.GroupConfigs[group]),
-		Paused: keylimit.Paused(image.GroupConfigs[group], p.Topic), Queue: p.queueRules(image),
+		Filter: image.ShareFilter(group, p.Topic), Fair: c.Fair, Limits: keylimit.Read(image.GroupConfigs(group)),
+		Paused: keylimit.Paused(image.GroupConfigs(group), p.Topic), Queue: p.queueRules(image),
 	}
 	if _, _, ok := image.Routing.Queue(p.Topic).DeadLetterExchange(); ok && group == p.Topic {
 		config.DeadLetterTopic = cmp.Or(config.DeadLetterTopic, routing.ToExchange)

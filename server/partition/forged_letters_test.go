@@ -20,7 +20,7 @@ func validateAs(t *testing.T, records []batch.Record, o batch.BuildOptions) (sen
 	t.Helper()
 	p := &Partition{slots: make(chan struct{}, 1), now: time.Now, resolver: metadata.NewResolver(new(config.Default()))}
 	image := metadata.NewImage()
-	image.TopicsByName["pay"] = &metadata.Topic{Name: "pay", Configs: map[string]string{"cleanup.policy": "ack"}}
+	image.SetTopic(&metadata.Topic{Name: "pay", Configs: map[string]string{"cleanup.policy": "ack"}})
 	p.image = func() *metadata.Image { return image }
 	p.config.Store(&metadata.TopicConfig{CleanupAck: true})
 	if sent, err = batch.BuildRecords(records, o); err != nil {

@@ -86,7 +86,7 @@ func TestFifoNameWithoutItsRulesIsLogged(t *testing.T) {
 	} {
 		f := newQueue(t, map[string]string{"queue.deduplication": c.deduplication}, c.group)
 		f.stop()
-		f.image.Topics[topicID].Name = c.name
+		f.image.TopicByID(topicID).Name = c.name
 		f.start()
 		logged, err := f.sendFrom(batch.CodecNone, keyed("k", "v"))
 		if err != nil || strings.Contains(logged, "balsa queue alter") != c.want {
@@ -116,7 +116,7 @@ func TestMisplacedKeys(t *testing.T) {
 		{map[string]string{"share.ordering": "key"}, 1},
 	} {
 		f := newQueue(t, nil, c.group)
-		topic := f.image.Topics[topicID]
+		topic := f.image.TopicByID(topicID)
 		topic.Partitions = append(topic.Partitions, metadata.Partition{Replicas: []raft.NodeID{2}})
 		// With two partitions, murmur2 puts "a" into partition 0 and "d" into partition 1.
 		run := batch.Record{Key: []byte("d"), Headers: []batch.RecordHeader{{Key: []byte("balsa.schedule.name")}}}

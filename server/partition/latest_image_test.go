@@ -12,7 +12,7 @@ import (
 func (f *fixture) configureAheadOfSync(name, value string) {
 	image := *f.image
 	image.Version++
-	image.GroupConfigs = map[string]map[string]string{"g": {name: value}}
+	image.SetGroupConfigs("g", map[string]string{name: value})
 	f.latest.Store(&image)
 }
 

@@ -174,7 +174,7 @@ func (m *Manager) Get(topic metadata.TopicID, partition int32) (*Partition, erro
 	case reason != nil:
 		return nil, fmt.Errorf("%w: %w", kerr.KafkaStorageError, reason)
 	}
-	t := m.image.Load().Topics[topic]
+	t := m.image.Load().TopicByID(topic)
 	if t == nil || topic == metadata.CoordinatorTopic || partition < 0 || int(partition) >= len(t.Partitions) {
 		return nil, kerr.UnknownTopicOrPartition
 	}
@@ -201,7 +201,7 @@ func (m *Manager) lookup(id raft.GroupID) *localReplica {
 // are set aside.
 func (m *Manager) Assigned() iter.Seq[raft.GroupID] {
 	return func(yield func(raft.GroupID) bool) {
-		for _, t := range m.image.Load().Topics {
+		for _, t := range m.image.Load().Topics() {
 			for n, p := range t.Partitions {
 				id := raft.GroupID{Topic: t.ID, Partition: int32(n)}
 				if slices.Contains(p.Replicas, m.Node) && !m.isAside(id) && !yield(id) {

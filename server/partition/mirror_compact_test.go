@@ -65,7 +65,7 @@ func TestCompactionOfAMirror(t *testing.T) {
 
 func TestShareGroupReadsAcrossTheHolesOfAMirror(t *testing.T) {
 	f := newMirror(t, nil)
-	f.image.GroupConfigs[group] = map[string]string{"share.auto.offset.reset": "earliest"}
+	f.image.SetGroupConfigs(group, map[string]string{"share.auto.offset.reset": "earliest"})
 	f.initialize()
 	f.mustCopy(mirroring.Write{}, storedAt(7, records(t, -1, -1, -1, "a")), storedAt(5e9, records(t, -1, -1, -1, "b")))
 	var got []string

@@ -20,7 +20,7 @@ func (p *Partition) promotionDue() bool {
 	if mirroring.Phase(p.phase.Load()) == mirroring.Promoting {
 		return true // an earlier leader had newer metadata
 	}
-	t := p.image().Topics[p.ID.Topic]
+	t := p.image().TopicByID(p.ID.Topic)
 	return t != nil && !mirroring.Follows(t.Configs)
 }
 

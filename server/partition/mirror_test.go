@@ -36,10 +36,10 @@ func newMirror(t testing.TB, configs map[string]string) *fixture {
 
 // changeConfigs gives the node newer metadata, which Sync has not seen.
 func (f *fixture) changeConfigs(change func(map[string]string)) {
-	image, topic := metadata.NewImage(), *f.image.Topics[topicID]
+	image, topic := metadata.NewImage(), *f.image.TopicByID(topicID)
 	topic.Configs = maps.Clone(topic.Configs)
 	change(topic.Configs)
-	image.Topics[topic.ID], image.TopicsByName[topic.Name] = &topic, &topic
+	image.SetTopic(&topic)
 	f.image = image
 	f.latest.Store(image)
 }

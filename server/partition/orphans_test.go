@@ -21,7 +21,7 @@ func TestOrphansAreJudgedByTheNewestImage(t *testing.T) {
 	}
 	older, newer := metadata.NewImage(), metadata.NewImage()
 	older.Version, newer.Version = 3, 4
-	newer.Topics[topic.ID] = topic
+	newer.SetTopic(topic)
 	for name, c := range map[string]struct{ synced, given *metadata.Image }{
 		"synced lags behind": {older, newer},
 		"given lags behind":  {newer, older},

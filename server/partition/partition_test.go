@@ -51,7 +51,7 @@ func newFixture(t testing.TB, configs map[string]string) *fixture {
 	topic := &metadata.Topic{
 		ID: topicID, Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}}, Configs: configs,
 	}
-	image.Topics[topic.ID], image.TopicsByName[topic.Name] = topic, topic
+	image.SetTopic(topic)
 	f.image = image
 	f.latest.Store(metadata.NewImage())
 	f.start()

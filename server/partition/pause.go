@@ -18,7 +18,7 @@ func (m *Manager) wakeResumed(before, after *metadata.Image) (looked int) {
 				looked++
 			}
 		}
-		if changesPause(before.GroupConfigs[group], after.GroupConfigs[group]) {
+		if changesPause(before.GroupConfigs(group), after.GroupConfigs(group)) {
 			for _, p := range m.Partitions() { // the metadata does not say which topics a group reads
 				p.delivery.WakeGroup(group)
 				looked++
@@ -30,9 +30,9 @@ func (m *Manager) wakeResumed(before, after *metadata.Image) (looked int) {
 
 // readByConsumers returns the local replicas of a queue and of its subscriptions.
 func (m *Manager) readByConsumers(image *metadata.Image, queue string) (local []*Partition) {
-	topics := []*metadata.Topic{image.TopicsByName[queue]}
+	topics := []*metadata.Topic{image.Topic(queue)}
 	for name := range image.Subscriptions(queue) {
-		topics = append(topics, image.TopicsByName[name])
+		topics = append(topics, image.Topic(name))
 	}
 	for _, t := range topics {
 		for n := 0; t != nil && n < len(t.Partitions); n++ {

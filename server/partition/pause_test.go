@@ -16,7 +16,7 @@ func TestResumeWakesAWaitingFetch(t *testing.T) {
 	awake([]*delivery.WaitingFetch{w})
 	resumed := *f.image
 	resumed.Version++
-	resumed.GroupConfigs = map[string]map[string]string{}
+	resumed.SetGroupConfigs(group, nil)
 	f.manager.Sync(&resumed)
 	if len(w.C()) == 0 {
 		t.Error("the fetch still waits")

@@ -74,11 +74,11 @@ func (p *Partition) placementAt(now time.Time) *placement {
 	r := &placement{
 		version: version, made: now, partition: p.ID.Partition, ids: c.DeduplicateIDs, content: c.DeduplicateContent,
 	}
-	if t := image.Topics[p.ID.Topic]; t != nil {
+	if t := image.TopicByID(p.ID.Topic); t != nil {
 		r.partitions = len(t.Partitions)
 	}
 	for _, d := range p.delivery.Depths() {
-		configs := image.GroupConfigs[d.Group]
+		configs := image.GroupConfigs(d.Group)
 		r.shared, r.keyless = true, r.keyless || keylimit.LimitsKeyless(configs)
 		r.ordered = r.ordered || configs["share.ordering"] == metadata.OrderingKey
 		r.keys = r.keys || r.ordered || keylimit.HasLimits(configs)

@@ -25,7 +25,7 @@ func (f *fixture) sendInFlight() (sent []batch.Header) {
 func (f *compactedQueue) wantCopyToRecognise(sent []batch.Header) {
 	f.t.Helper()
 	p := f.settled()
-	other := f.manager.newPartition(&localReplica{id: p.ID, plog: p.plog}, f.image.Topics[topicID], *p.config.Load())
+	other := f.manager.newPartition(&localReplica{id: p.ID, plog: p.plog}, f.image.TopicByID(topicID), *p.config.Load())
 	other.machine.Apply(f.entries(0))
 	for _, h := range sent[1:] {
 		duplicate, err := other.machine.producers.producers[h.ProducerID].check(h, nil)

@@ -156,7 +156,7 @@ func TestChangesOfReleasedJobsLeaveTheDisk(t *testing.T) {
 	} {
 		testHeldQueue(t, tc.topic, func(f *heldQueue) {
 			f.committed = tc.committed
-			f.image.GroupConfigs[group]["share.delivery.count.limit"] = "-1"
+			f.image.GroupConfigs(group)["share.delivery.count.limit"] = "-1"
 			f.image.Version++
 			const jobs = 40
 			for range jobs {
@@ -188,7 +188,7 @@ func TestChangesOfReleasedJobsLeaveTheDisk(t *testing.T) {
 
 func TestFormerQueueWithRestatedChangesStaysQuiet(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.image.GroupConfigs[group]["share.delivery.count.limit"] = "-1"
+		f.image.GroupConfigs(group)["share.delivery.count.limit"] = "-1"
 		f.image.Version++
 		f.enqueue(value("job"))
 		for range 100 {
@@ -319,7 +319,7 @@ func TestReclaimWaitsForTheBackup(t *testing.T) {
 
 func TestAFilterWithoutWorkersKeepsOnlyWhatItWants(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
-		f.image.GroupConfigs["picky"] = map[string]string{"share.filter.t": `{"kind":["rare"]}`}
+		f.image.SetGroupConfigs("picky", map[string]string{"share.filter.t": `{"kind":["rare"]}`})
 		f.must(f.partition().ShareInitialize(f.t.Context(), "picky", f.asked()))
 		f.pass(1, group)
 		f.enqueue(batch.Record{Value: []byte("v"), Headers: []batch.RecordHeader{{Key: []byte("kind"), Value: []byte("rare")}}})

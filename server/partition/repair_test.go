@@ -98,7 +98,7 @@ func TestAddedReplicaJoins(t *testing.T) {
 		{Replicas: []raft.NodeID{1, 2}, Adding: []raft.NodeID{1}, Removing: []raft.NodeID{2}, Epoch: 1},
 	}}
 	image := metadata.NewImage()
-	image.Topics[other], image.TopicsByName["u"] = topic, topic
+	image.SetTopic(topic)
 	f.image = image
 	f.start()
 	if !f.group().Joining() {
@@ -294,9 +294,9 @@ func TestSetAsideIsTriedAgain(t *testing.T) {
 
 				fault.Inject(vfs.Fail(c.fails).Under("data/logs").With(c.err))
 				image := metadata.NewImage()
-				image.Topics[c.topic] = &metadata.Topic{
+				image.SetTopic(&metadata.Topic{
 					ID: c.topic, Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}},
-				}
+				})
 				f.manager.Sync(image)
 				time.Sleep(time.Minute)
 				if _, err := f.manager.Get(c.topic, 0); !errors.Is(err, c.err) {

@@ -154,7 +154,7 @@ func (m *Manager) newPartition(r *localReplica, t *metadata.Topic, config metada
 // imageFor returns the metadata that a topic's partitions go by. It does not wait for Sync.
 func (m *Manager) imageFor(topic metadata.TopicID) *metadata.Image {
 	if m.Latest != nil {
-		if latest := m.Latest(); latest.Topics[topic] != nil { // otherwise its name may be another topic's
+		if latest := m.Latest(); latest.TopicByID(topic) != nil { // otherwise its name may be another topic's
 			return latest
 		}
 	}

@@ -49,7 +49,7 @@ func (m *Manager) setDamage(ctx context.Context, r *localReplica, damage error) 
 	}
 	if damage == nil {
 		m.Logger.Info("a replica can read all its records again", "group", r.id)
-	} else if t := m.image.Load().Topics[r.id.Topic]; t != nil {
+	} else if t := m.image.Load().TopicByID(r.id.Topic); t != nil {
 		m.Logger.Error("a replica has damaged records", "topic", t.Name, "partition", r.id.Partition, "err", damage)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // them.
 func TestShareOfCompacted(t *testing.T) {
 	f := newFixture(t, compacted())
-	f.image.GroupConfigs[group] = map[string]string{"share.auto.offset.reset": "earliest"}
+	f.image.SetGroupConfigs(group, map[string]string{"share.auto.offset.reset": "earliest"})
 	f.put("a", "1", "b", "1", "c", "1")
 	f.put("a", "2")
 	producer := batch.BuildOptions{Producer: &batch.Producer{ID: 7}}

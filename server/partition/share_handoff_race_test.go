@@ -109,7 +109,7 @@ func TestHandOffKeysUnknown(t *testing.T) {
 	p.Delivery().Release(group, "m")
 	image := *f.image
 	image.Version++
-	image.GroupConfigs = map[string]map[string]string{group: {"share.ordering": "key"}}
+	image.SetGroupConfigs(group, map[string]string{"share.ordering": "key"})
 	f.manager.image.Store(&image)
 	_, _ = p.Delivery().Acquire(delivery.AcquireArgs{Group: group, Member: "n", MaxRecords: 9, MaxBytes: 1 << 20, MinOne: true})
 	release()

@@ -50,9 +50,9 @@ func newCompactedQueue(t *testing.T, seed uint64, more ...string) *compactedQueu
 		rnd:     rand.New(rand.NewPCG(seed, 5)), groups: []string{"busy", "other", "deleted"},
 	}
 	for _, g := range append(f.groups, "idle") {
-		f.image.GroupConfigs[g] = map[string]string{
+		f.image.SetGroupConfigs(g, map[string]string{
 			"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "10", "share.record.lock.duration.ms": "20000",
-		}
+		})
 		f.must(f.partition().ShareInitialize(t.Context(), g, f.asked()))
 	}
 	return f
@@ -210,7 +210,7 @@ func (f *compactedQueue) entries(after log.Index) (entries []raft.Entry) {
 func (f *compactedQueue) replay(from savedShares) []byte {
 	f.t.Helper()
 	p := f.partition()
-	other := f.manager.newPartition(&localReplica{id: p.ID, plog: p.plog}, f.image.Topics[topicID], *p.config.Load())
+	other := f.manager.newPartition(&localReplica{id: p.ID, plog: p.plog}, f.image.TopicByID(topicID), *p.config.Load())
 	f.must(other.machine.Restore(from.state))
 	for entries := f.entries(from.at); len(entries) > 0; { // in pieces, like commits
 		n := min(1+f.rnd.IntN(10), len(entries))

@@ -29,7 +29,7 @@ func newQueue(t testing.TB, topic, groupConfigs map[string]string) *fixture {
 	configs := map[string]string{"cleanup.policy": "ack", "message.timestamp.type": "CreateTime"}
 	maps.Copy(configs, topic)
 	f := newFixture(t, configs)
-	f.image.GroupConfigs[group] = groupConfigs
+	f.image.SetGroupConfigs(group, groupConfigs)
 	f.initialize()
 	return f
 }
@@ -210,7 +210,7 @@ func TestShareLockEndsByItself(t *testing.T) {
 // later.
 func TestShareAddedPartition(t *testing.T) {
 	f := newFixture(t, map[string]string{"message.timestamp.type": "CreateTime"})
-	f.image.GroupConfigs[group] = nil
+	f.image.SetGroupConfigs(group, nil)
 	f.enqueue(value("a"))
 	f.must(f.partition().ShareAdd(t.Context(), group, share.Epoch{}))
 	f.want("what was there before", f.receive("m", 9), "a/1")

@@ -110,7 +110,7 @@ func TestShareKeysOfUncommitted(t *testing.T) {
 			p.Delivery().Release(group, "m")
 			image := *f.image
 			image.Version++
-			image.GroupConfigs = map[string]map[string]string{group: {"share.ordering": "key"}}
+			image.SetGroupConfigs(group, map[string]string{"share.ordering": "key"})
 			f.manager.image.Store(&image)
 			f.acquire("n", 1)
 		})

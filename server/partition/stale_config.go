@@ -15,6 +15,6 @@ func (m *Manager) currentConfig(p *Partition) (c *metadata.TopicConfig, ok bool)
 		return c, true
 	}
 	// Sync lags. Changes of other topics must not hold this one up.
-	t := image.Topics[p.ID.Topic]
+	t := image.TopicByID(p.ID.Topic)
 	return c, t != nil && *c == m.Resolver.TopicConfig(image, t)
 }

@@ -56,7 +56,7 @@ func (m *Manager) follow(image *metadata.Image) (looked int) {
 		looked += c.Partitions()
 	}
 	if !metadata.SameBrokerConfigs(before, image) {
-		for _, t := range image.Topics {
+		for _, t := range image.Topics() {
 			m.configure(image, t)
 			looked += len(t.Partitions)
 		}
@@ -119,7 +119,7 @@ func (m *Manager) openAll(image *metadata.Image, ids []raft.GroupID) {
 }
 
 func (m *Manager) openOne(image *metadata.Image, id raft.GroupID) {
-	r, err := m.open(id, image.Topics[id.Topic])
+	r, err := m.open(id, image.TopicByID(id.Topic))
 	m.mu.Lock()
 	was, again := m.aside[id]
 	if err != nil {

@@ -81,7 +81,7 @@ func TestSyncLooksAtWhatChanged(t *testing.T) {
 func newFullManager(tb testing.TB, topics, partitions int) (*Manager, *metadata.Image) {
 	tb.Helper()
 	m, image := newIdleManager(tb), manyTopics(topics, partitions)
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		for n := range t.Partitions {
 			t.Partitions[n].Replicas = []raft.NodeID{m.Node}
 			r := &localReplica{id: raft.GroupID{Topic: t.ID, Partition: int32(n)}}

@@ -150,7 +150,7 @@ func (p *Partition) expireSchedules() {
 		return
 	}
 	exists := map[int64]bool{}
-	for config, value := range p.image().GroupConfigs[p.Topic] {
+	for config, value := range p.image().GroupConfigs(p.Topic) {
 		if name, ok := strings.CutPrefix(config, schedule.ConfigPrefix); ok {
 			stored, _ := schedule.Read(value) // the controller wrote it
 			exists[schedule.Producer(name, stored.Created)] = true

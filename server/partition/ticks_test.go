@@ -54,7 +54,7 @@ func TestTickIsStoredOnce(t *testing.T) {
 
 func TestLastTickLastsAsLongAsItsSchedule(t *testing.T) {
 	f := newFixture(t, map[string]string{"cleanup.policy": "ack"})
-	f.image.GroupConfigs["t"] = map[string]string{schedule.ConfigPrefix + "yearly": `{"cron":"@yearly","created":2}`}
+	f.image.SetGroupConfigs("t", map[string]string{schedule.ConfigPrefix + "yearly": `{"cron":"@yearly","created":2}`})
 	living, deleted := schedule.Producer("yearly", 2), schedule.Producer("yearly", 1)
 	f.must(errors.Join(f.sendTick(living, 100), f.sendTick(deleted, 100)))
 	p := f.partition()

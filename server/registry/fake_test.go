@@ -81,9 +81,9 @@ func (l *fakeLog) answer(request kmsg.Request) kmsg.Response {
 	switch req := request.(type) {
 	case *kmsg.CreateTopicsRequest:
 		l.image = new(*l.image)
-		l.image.TopicsByName = map[string]*metadata.Topic{
-			registering.Topic: {ID: metadata.TopicID{1}, Name: registering.Topic, Configs: registering.Configs()},
-		}
+		l.image.SetTopic(&metadata.Topic{
+			ID: metadata.TopicID{1}, Name: registering.Topic, Configs: registering.Configs(),
+		})
 	case *kmsg.ListOffsetsRequest:
 		p := []kmsg.ListOffsetsResponseTopicPartition{{Offset: end, LeaderEpoch: l.epoch}}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: p}}}

@@ -77,7 +77,7 @@ func newReplica(c *Config) *replica {
 func (r *replica) exists() bool { return hasLog(r.config.Image()) }
 
 func hasLog(image *metadata.Image) bool {
-	t := image.TopicsByName[registering.Topic]
+	t := image.Topic(registering.Topic)
 	return t != nil && t.Protected()
 }
 

@@ -17,6 +17,7 @@ import (
 	"balsa/log/batch"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/recoveryplan"
+	"balsa/protocol/rules/registering"
 )
 
 var errLost = errors.New("lost")
@@ -137,7 +138,8 @@ func TestIDsAfterLoss(t *testing.T) {
 		"election": {func(l *fakeLog) { l.epoch++ }, true, `200 {"id":3}`},
 		"restore":  {func(l *fakeLog) { l.batches, l.image.ClusterID = l.batches[:1], "second" }, true, skipped},
 		"restore before the first schema": {func(l *fakeLog) {
-			l.batches, l.image.TopicsByName, l.image.NextProducer = nil, nil, recoveryplan.ProducerMargin
+			l.image.DeleteTopic(l.image.Topic(registering.Topic))
+			l.batches, l.image.NextProducer = nil, recoveryplan.ProducerMargin
 		}, true, `200 {"id":10000008}`},
 		"recovery": {
 			func(l *fakeLog) { l.batches, l.epoch = l.batches[:1], 1+recoveryplan.TermMargin }, false, skipped,

@@ -140,7 +140,7 @@ func (s *Scheduler) follow(image *metadata.Image) {
 	}
 	names, _ := metadata.ChangedNames(s.image, image)
 	for _, name := range names {
-		if q := readQueue(name, image.GroupConfigs[name], s.queues[name]); q != nil {
+		if q := readQueue(name, image.GroupConfigs(name), s.queues[name]); q != nil {
 			s.queues[name] = q
 		} else {
 			delete(s.queues, name)
@@ -151,7 +151,7 @@ func (s *Scheduler) follow(image *metadata.Image) {
 		if !s.config.Resolver.IsQueue(image, name) {
 			continue
 		}
-		topic := image.TopicsByName[name].ID
+		topic := image.Topic(name).ID
 		for _, e := range q.sorted {
 			if p, _ := image.Partition(topic, e.partition); !e.paused && slices.Contains(p.Replicas, s.config.Node) {
 				at := metadata.TopicPartition{Topic: topic, Partition: e.partition}

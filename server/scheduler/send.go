@@ -86,7 +86,7 @@ func (s *Scheduler) awaitCommits(ctx context.Context, proposals []proposal) (ent
 // propose updates e.next, and proposes the tick that is due if this node may.
 func (s *Scheduler) propose(replica Replica, e *entry) proposal {
 	image, _ := s.config.Watch()
-	if image.GroupConfigs[e.queue][schedule.ConfigPrefix+e.name] != e.value {
+	if image.GroupConfigs(e.queue)[schedule.ConfigPrefix+e.name] != e.value {
 		return proposal{} // Run replaces the entry
 	}
 	last, sends := replica.LastTick(e.producer)

@@ -35,7 +35,7 @@ func TestInitialOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	brokers := inProcess(t, 3, func(*config.Config) {}, func(s *server.Server) { s.StartWith(initial) })
 	for _, b := range brokers {
-		if n := len(b.Image().TopicsByName["orders"].Partitions); n != 3 {
+		if n := len(b.Image().Topic("orders").Partitions); n != 3 {
 			t.Errorf("orders has %d partitions", n)
 		}
 		queues := queuesOf(b)
@@ -75,7 +75,7 @@ func TestInitialChangesNothing(t *testing.T) {
 	}, func(*server.Server) {})
 	during(initial, func(s *server.Server) {
 		image, queues := s.Image(), queuesOf(s)
-		if orders := image.TopicsByName["orders"]; len(orders.Partitions) != 1 || len(orders.Configs) != 0 {
+		if orders := image.Topic("orders"); len(orders.Partitions) != 1 || len(orders.Configs) != 0 {
 			t.Errorf("orders is %+v", orders)
 		}
 		if err := queues.Exists(within(t), "jobs"); err == nil {
@@ -83,7 +83,7 @@ func TestInitialChangesNothing(t *testing.T) {
 		}
 		must(t, queues.Reads(within(t), "search", "mail"))
 		for group, want := range map[string]time.Duration{"billing": time.Hour, "search": time.Minute} {
-			if got := image.GroupConfigs[group][queue.ConfigVisibility]; got != fmt.Sprint(want.Milliseconds()) {
+			if got := image.GroupConfigs(group)[queue.ConfigVisibility]; got != fmt.Sprint(want.Milliseconds()) {
 				t.Errorf("the visibility of group %s is %s", group, got)
 			}
 		}

@@ -75,7 +75,7 @@ func (s *sickCluster) judge(op vfs.Op) vfs.Verdict {
 // leads reports whether the first node leads any group.
 func (s *sickCluster) leads() bool {
 	witness := s.brokers[1]
-	for _, topic := range witness.Image().Topics {
+	for _, topic := range witness.Image().Topics() {
 		for p := range topic.Partitions {
 			if witness.Leader(topic.ID, int32(p)).Leader == 1 {
 				return true

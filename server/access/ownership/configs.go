@@ -82,7 +82,7 @@ func (r *Rule) mayRoute(by owner.Owner, group, target string) *Refusal {
 // group with a filter tell what the records contain. Anybody may remove the filter of a hold that
 // has ended.
 func (r *Rule) mayFilter(by owner.Owner, c *GroupChange) *Refusal {
-	current := r.image.GroupConfigs[c.Group]
+	current := r.image.GroupConfigs(c.Group)
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(c.Set)), c.Removed) {
 		topic, isFilter := strings.CutPrefix(name, metadata.ShareFilterPrefix)
 		value, set := c.Set[name]
@@ -104,7 +104,7 @@ func (r *Rule) DeleteGroup(by owner.Owner, group string) *Refusal {
 // group with the queue's name takes its subscriptions along.
 func (r *Rule) DeleteWithQueue(by owner.Owner, group, queue string) *Refusal {
 	change := GroupChange{Group: group}
-	for name := range r.image.GroupConfigs[group] {
+	for name := range r.image.GroupConfigs(group) {
 		if group != queue && name != metadata.ShareFilterPrefix+queue {
 			change.Removed = append(change.Removed, name)
 		}
@@ -130,7 +130,7 @@ func (r *Rule) mayChange(by owner.Owner, group string, op kmsg.ACLOperation) *Re
 
 // heldTopics returns the topics on which a group has a hold with an owner, sorted.
 func (r *Rule) heldTopics(group string) (topics []string) {
-	for key := range r.image.Owners[group] {
+	for key := range r.image.Owners(group) {
 		if key.Kind == owner.Hold {
 			topics = append(topics, key.Topic)
 		}
@@ -150,7 +150,8 @@ func (r *Rule) ForeignTarget(group string) bool {
 	if target == "" || usual && source == group {
 		return false
 	}
-	if router, owned := r.image.Owners[group][owner.TheRoute()]; owned && router.Founder == router.User && !router.Deleted {
+	if router, owned := r.image.Owners(group)[owner.TheRoute()]; owned && router.Founder == router.User &&
+		!router.Deleted {
 		return !r.mayManage(router, target)
 	}
 	return !usual || r.isQueue(group)

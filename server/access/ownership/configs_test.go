@@ -48,7 +48,7 @@ func TestRouteEndsWithTheRight(t *testing.T) {
 	f.route("a", "jobs", "jobs.dead")
 	f.want("its own topic", f.verdict("jobs", "jobs"), "ok")
 	f.want("the target may go with the queue", !f.Rule().ForeignTarget("jobs"), true)
-	f.apply(metadata.TopicDeleted{ID: f.image.TopicsByName["jobs.dead"].ID})
+	f.apply(metadata.TopicDeleted{ID: f.image.Topic("jobs.dead").ID})
 	f.want("the topic is gone", f.verdict("jobs", "jobs"), "User:a has no right to CREATE topic jobs.dead")
 	f.route("admin", "jobs", "jobs.dead")
 	f.want("an administrator names it again", f.verdict("jobs", "jobs"), "ok")
@@ -56,7 +56,7 @@ func TestRouteEndsWithTheRight(t *testing.T) {
 	f.want("a super user's route stays", f.verdict("jobs", "jobs"), "ok")
 
 	f.alter("a", GroupChange{Group: "jobs", Removed: []string{metadata.ConfigDeadLetterTopic}})
-	f.want("owners without a route", len(f.image.Owners["jobs"]), 1)
+	f.want("owners without a route", len(f.image.Owners("jobs")), 1)
 }
 
 // A dead letter is a copy. The user who subscribed and the user who named the topic must both be

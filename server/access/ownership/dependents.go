@@ -63,7 +63,7 @@ func (g *Registry) dependents(r, after *Rule, also func(*owned.Thing) bool) (fou
 func (g *Registry) isGone(r *Rule, t *owned.Thing) bool {
 	held := func(topic string) bool {
 		exists, err := g.config.Groups.Holds(t.Group, topic)
-		return r.image.TopicsByName[topic] != nil && (exists || err != nil)
+		return r.image.Topic(topic) != nil && (exists || err != nil)
 	}
 	switch t.Kind {
 	case owned.Hold:

@@ -93,7 +93,7 @@ func (f *fixture) want(what string, got, want any) {
 
 func (f *fixture) createTopic(name string, configs map[string]string) {
 	f.apply(metadata.TopicCreated{Topic: metadata.Topic{
-		ID: metadata.TopicID{0: 1, 1: byte(len(f.image.Topics))}, Name: name, Configs: configs,
+		ID: metadata.TopicID{0: 1, 1: byte(f.image.TopicCount())}, Name: name, Configs: configs,
 		Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}},
 	}})
 }

@@ -50,7 +50,7 @@ func (g *Registry) Hold(ctx context.Context, by owner.Owner, use Use, group stri
 // again when a topic of the queue's subscriptions has grown.
 func (g *Registry) plan(r *Rule, edit *owner.Edit, use Use, h hold) error {
 	key := owner.HoldOn(h.topic)
-	holder, owned := r.image.Owners[h.group][key]
+	holder, owned := r.image.Owners(h.group)[key]
 	present := noAccess
 	if owned {
 		present = r.accessLevel(holder, h.topic)
@@ -92,12 +92,12 @@ const (
 // just because the person who created it has left. Work does not block.
 func (g *Registry) Work(by owner.Owner, group, topic string) {
 	image := g.config.Image()
-	holder, owned := image.Owners[group][owner.HoldOn(topic)]
+	holder, owned := image.Owners(group)[owner.HoldOn(topic)]
 	if !owned || holder.Super {
 		return
 	}
 	r := g.RuleAt(image)
-	known, listed := image.Owners[group][owner.WorkerOn(topic, by.User)]
+	known, listed := image.Owners(group)[owner.WorkerOn(topic, by.User)]
 	if !listed {
 		known = holder
 	}
@@ -141,7 +141,7 @@ func (g *Registry) sweep(ctx context.Context) error {
 	before := g.unused // only replaced, never changed
 	g.mu.Unlock()
 	unused, edits, swept := map[hold]uint64{}, map[string]*owner.Edit{}, 0
-	for group, owners := range image.Owners {
+	for group, owners := range image.AllOwners() {
 		for key := range owners {
 			if key.Kind != owner.Hold {
 				continue

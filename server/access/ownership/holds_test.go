@@ -2,6 +2,7 @@ package ownership
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -141,12 +142,16 @@ func TestSweep(t *testing.T) {
 	delete(f.held, hold{"goes", "pay"})
 	delete(f.held, hold{"returns", "pay"})
 	f.must(f.sweep(t.Context()))
-	f.want("groups after one sweep", len(f.image.Owners), 3)
+	f.want("groups after one sweep", len(maps.Collect(f.image.AllOwners())), 3)
 
 	// Its owner is stored, and the second sweep comes before the coordinator has begun the hold.
 	f.must(f.Hold(t.Context(), f.user("a"), Subscribe, "returns", []string{"pay"}))
 	f.must(f.sweep(t.Context()))
-	f.want("owners and workers", fmt.Sprint(len(f.image.Owners["stays"]), len(f.image.Owners["goes"]), len(f.image.Owners["returns"])), "2 0 1")
+	f.want(
+		"owners and workers",
+		fmt.Sprint(len(f.image.Owners("stays")), len(f.image.Owners("goes")), len(f.image.Owners("returns"))),
+		"2 0 1",
+	)
 }
 
 // A hold that is begun again does not inherit the owner of the earlier one.

@@ -38,8 +38,8 @@ func (r *Rule) examine(p *protocol.OwnerProblem) {
 	if p.Shared {
 		v, p.DeadLetters = r.Verdict(p.Group, p.Topic), r.route(p.Group)
 	}
-	holder, held := r.image.Owners[p.Group][owner.HoldOn(p.Topic)]
-	_, routed := r.image.Owners[p.Group][owner.TheRoute()]
+	holder, held := r.image.Owners(p.Group)[owner.HoldOn(p.Topic)]
+	_, routed := r.image.Owners(p.Group)[owner.TheRoute()]
 	switch {
 	case !r.isQueue(p.Topic) && p.DeadLetters == "": // the broker does nothing for the group
 	case !r.Keeps(p.Group, p.Topic):

@@ -88,7 +88,7 @@ func (r *Rule) accessLevel(o owner.Owner, topic string) accessLevel {
 // The holds of one founder on a queue end together. Otherwise, after the creator of a fan-out queue
 // has left, the first group whose workers return would delete the messages of the others.
 func (r *Rule) Keeps(group, topic string) bool {
-	holder, owned := r.image.Owners[group][owner.HoldOn(topic)]
+	holder, owned := r.image.Owners(group)[owner.HoldOn(topic)]
 	if !owned || r.accessLevel(holder, topic) != noAccess {
 		return true
 	}
@@ -98,7 +98,7 @@ func (r *Rule) Keeps(group, topic string) bool {
 
 func (r *Rule) findBacked() {
 	r.backed = map[foundation]bool{}
-	for _, owners := range r.image.Owners {
+	for _, owners := range r.image.AllOwners() {
 		for key, o := range owners {
 			if key.Kind == owner.Hold && r.accessLevel(o, key.Topic) != noAccess ||
 				key.Kind == owner.Worker && r.may(o, read, key.Topic) {
@@ -110,7 +110,7 @@ func (r *Rule) findBacked() {
 
 // workers counts the workers of a hold that may still read the topic.
 func (r *Rule) workers(group, topic string) (n int) {
-	for key, o := range r.image.Owners[group] {
+	for key, o := range r.image.Owners(group) {
 		if key.Kind == owner.Worker && key.Topic == topic && r.may(o, read, topic) {
 			n++
 		}

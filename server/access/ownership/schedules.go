@@ -12,7 +12,7 @@ import (
 
 // ScheduleBlocked returns the reason why a schedule may not send to its queue, or "" if it may.
 func (r *Rule) ScheduleBlocked(queue, name string) string {
-	if o, owned := r.image.Owners[queue][owner.OfSchedule(name)]; owned && !r.may(o, write, queue) {
+	if o, owned := r.image.Owners(queue)[owner.OfSchedule(name)]; owned && !r.may(o, write, queue) {
 		return lacks(o, write, queue)
 	}
 	return ""
@@ -37,7 +37,7 @@ func (r *Rule) maySchedule(by owner.Owner, c *GroupChange) (taken []owner.Key, r
 			continue
 		}
 		asked, err := schedule.ParseRequest(c.Set[config])
-		current, missing := schedule.Read(r.image.GroupConfigs[c.Group][config])
+		current, missing := schedule.Read(r.image.GroupConfigs(c.Group)[config])
 		same := err == nil && (asked.Switch || missing == nil && asked.Equal(&current.Definition))
 		switch writer := r.may(by, write, c.Group); {
 		case !writer && (!same || current.Paused && !asked.Paused):
@@ -55,14 +55,14 @@ func (r *Rule) maySchedule(by owner.Owner, c *GroupChange) (taken []owner.Key, r
 func (g *Registry) ScheduleProblems() []protocol.ScheduleProblem {
 	r := g.Rule()
 	var blocked, unchecked []protocol.ScheduleProblem
-	for _, queue := range slices.Sorted(maps.Keys(r.image.GroupConfigs)) {
-		configs := r.image.GroupConfigs[queue]
+	for queue := range r.image.AllGroupConfigs() {
+		configs := r.image.GroupConfigs(queue)
 		for _, config := range slices.Sorted(maps.Keys(configs)) {
 			name, ok := strings.CutPrefix(config, schedule.ConfigPrefix)
 			if !ok {
 				continue
 			}
-			o, owned := r.image.Owners[queue][owner.OfSchedule(name)]
+			o, owned := r.image.Owners(queue)[owner.OfSchedule(name)]
 			p := protocol.ScheduleProblem{Queue: queue, Name: name, Reason: r.ScheduleBlocked(queue, name)}
 			switch stored, _ := schedule.Read(configs[config]); {
 			case stored.Paused:

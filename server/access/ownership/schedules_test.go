@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +17,7 @@ const (
 )
 
 func (f *fixture) scheduleOwner() string {
-	return f.image.Owners["jobs"][owner.OfSchedule("nightly")].User.Name
+	return f.image.Owners("jobs")[owner.OfSchedule("nightly")].User.Name
 }
 
 func TestScheduleSendsWithTheRightsOfItsOwner(t *testing.T) {
@@ -28,12 +29,15 @@ func TestScheduleSendsWithTheRightsOfItsOwner(t *testing.T) {
 	f.want("a sender changes the group", f.alter("sender", GroupChange{Group: "jobs", Set: map[string]string{nightly: daily, "share.ordering": "key"}}),
 		"needs READ jobs")
 	f.want("a worker redefines", f.set("worker", "jobs", nightly, `{"cron":"@daily","value":"drop"}`), "needs WRITE jobs")
-	f.want("a worker writes back", f.set("worker", "jobs", nightly, f.image.GroupConfigs["jobs"][nightly]), "ok")
+	f.want("a worker writes back", f.set("worker", "jobs", nightly, f.image.GroupConfigs("jobs")[nightly]), "ok")
 	f.want("a stranger pauses", f.set("stranger", "jobs", nightly, schedule.Pause), "needs READ jobs")
 	f.want("a worker pauses", f.set("worker", "jobs", nightly, schedule.Pause), "ok")
 	f.want("a worker resumes", f.set("worker", "jobs", nightly, schedule.Resume), "needs WRITE jobs")
 	f.want("an administrator resumes", f.set("admin", "jobs", nightly, schedule.Resume), "ok")
-	f.want("a tool writes back", f.alter("admin", GroupChange{Group: "jobs", Set: f.image.GroupConfigs["jobs"], Whole: true}), "ok")
+	f.want(
+		"a tool writes back",
+		f.alter("admin", GroupChange{Group: "jobs", Set: f.image.GroupConfigs("jobs"), Whole: true}), "ok",
+	)
 	f.want("owner", f.scheduleOwner(), "sender")
 	f.want("problems", f.ScheduleProblems(), "[]")
 
@@ -76,7 +80,7 @@ func TestOwnerEndsWithItsSchedule(t *testing.T) {
 	f := newFixture(t, "jobs")
 	f.set("admin", "jobs", nightly, daily)
 	f.want("delete", f.alter("admin", GroupChange{Group: "jobs", Removed: []string{nightly}}), "ok")
-	f.want("owners after a deletion", f.image.Owners, "map[]")
+	f.want("owners after a deletion", maps.Collect(f.image.AllOwners()), "map[]")
 
 	f.set("admin", "jobs", nightly, daily)
 	_, err := f.control(t.Context(), acl.Anonymous, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
@@ -89,5 +93,5 @@ func TestOwnerEndsWithItsSchedule(t *testing.T) {
 	f.set("admin", "jobs", nightly, daily)
 	_, err = f.control(t.Context(), acl.Anonymous, &kmsg.DeleteTopicsRequest{TopicNames: []string{"jobs"}})
 	f.must(err)
-	f.want("owners after the queue's deletion", f.image.Owners, "map[]")
+	f.want("owners after the queue's deletion", maps.Collect(f.image.AllOwners()), "map[]")
 }

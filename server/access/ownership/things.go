@@ -44,7 +44,13 @@ func isVisible(t *owned.Thing, rights routing.Rights) bool {
 
 // things yields all things, in a fixed order.
 func (r *Rule) things(yield func(owned.Thing) bool) {
-	groups := slices.AppendSeq(slices.Collect(maps.Keys(r.image.Owners)), maps.Keys(r.image.GroupConfigs))
+	var groups []string
+	for group := range r.image.AllOwners() {
+		groups = append(groups, group)
+	}
+	for group := range r.image.AllGroupConfigs() {
+		groups = append(groups, group)
+	}
 	slices.Sort(groups)
 	for _, group := range slices.Compact(groups) {
 		for _, t := range r.thingsOf(group) {
@@ -110,14 +116,14 @@ func (r *Rule) thingOf(p *routing.Policy) owned.Thing {
 // thingsOf returns the holds, the route and the schedules of a group. It leaves out the holds for which
 // the broker does nothing.
 func (r *Rule) thingsOf(group string) (all []owned.Thing) {
-	owners, target := r.image.Owners[group], r.route(group)
+	owners, target := r.image.Owners(group), r.route(group)
 	add := func(key owner.Key, t owned.Thing) {
 		t.Group, t.Owner, t.Deleted = group, owners[key].User.Name, owners[key].Deleted
 		all = append(all, t)
 	}
 	blocked := ""
 	for _, topic := range r.heldTopics(group) {
-		if r.image.TopicsByName[topic] == nil || !r.isQueue(topic) && target == "" {
+		if r.image.Topic(topic) == nil || !r.isQueue(topic) && target == "" {
 			continue
 		}
 		t, key := owned.Thing{Kind: owned.Hold, Topic: topic}, owner.HoldOn(topic)
@@ -132,7 +138,7 @@ func (r *Rule) thingsOf(group string) (all []owned.Thing) {
 	if target != "" {
 		add(owner.TheRoute(), owned.Thing{Kind: owned.DeadLetters, Topic: target, Dormant: blocked})
 	}
-	for _, config := range slices.Sorted(maps.Keys(r.image.GroupConfigs[group])) {
+	for _, config := range slices.Sorted(maps.Keys(r.image.GroupConfigs(group))) {
 		if name, ok := strings.CutPrefix(config, schedule.ConfigPrefix); ok {
 			t := owned.Thing{Kind: owned.Schedule, Topic: group, Name: name, Dormant: r.ScheduleBlocked(group, name)}
 			add(owner.OfSchedule(name), t)

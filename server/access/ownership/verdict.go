@@ -13,7 +13,7 @@ import (
 
 // route returns the dead-letter topic of a group, or "" if it has none.
 func (r *Rule) route(group string) string {
-	return r.image.GroupConfigs[group][metadata.ConfigDeadLetterTopic]
+	return r.image.GroupConfigs(group)[metadata.ConfigDeadLetterTopic]
 }
 
 // Verdict returns what the broker may do for a share group on a topic.
@@ -46,7 +46,7 @@ func (r *Rule) isGuest(group, topic string) bool { return group != topic && r.is
 // stand in for the owner of the hold, except in a guest: whoever receives from a queue has not
 // chosen the topics that it subscribes to.
 func (r *Rule) unreadable(group, topic string) string {
-	owners := r.image.Owners[group]
+	owners := r.image.Owners(group)
 	if holder, owned := owners[owner.HoldOn(topic)]; owned && !r.may(holder, read, topic) &&
 		(r.isGuest(group, topic) || r.workers(group, topic) == 0) {
 		return lacks(holder, read, topic)
@@ -61,7 +61,7 @@ func (r *Rule) unreadable(group, topic string) string {
 // of the route, and the owner of the hold if it has added the topic to a group that was set up for
 // others. Otherwise a worker could fill the dead-letter topic from a topic of its own.
 func (r *Rule) writers(group, topic string) (all []owner.Owner) {
-	owners := r.image.Owners[group]
+	owners := r.image.Owners(group)
 	router, routed := owners[owner.TheRoute()]
 	if routed {
 		all = append(all, router)
@@ -89,7 +89,7 @@ func (r *Rule) unwritable(group, topic, target string) string {
 			return lacks(o, op, target)
 		}
 	}
-	if t := r.image.TopicsByName[target]; t != nil && len(writers) > 0 {
+	if t := r.image.Topic(target); t != nil && len(writers) > 0 {
 		policy := queueing.AllowPolicyOf(t.Configs)
 		if !policy.Allows(topic) && !(r.isQueue(group) && policy.Allows(group)) {
 			return fmt.Sprintf("the %s of %s does not allow %s", queueing.AllowAttribute, target, topic)
@@ -103,7 +103,7 @@ func (r *Rule) lackingOnTarget(o owner.Owner, target string) (op kmsg.ACLOperati
 	if !r.may(o, write, target) {
 		return write, true
 	}
-	return create, r.image.TopicsByName[target] == nil && !r.may(o, create, target)
+	return create, r.image.Topic(target) == nil && !r.may(o, create, target)
 }
 
 // redirect returns where a redrive may send the dead letters of a group, if not back to their

@@ -131,7 +131,7 @@ func (r *request) bindings() (any, *refusal) {
 func (r *request) bindingScope() (queues []routing.Name, stored iter.Seq[*routing.Binding]) {
 	if _, named := r.path["queue"]; named {
 		topic := r.name("queue").Topic()
-		if name, visible := r.visibleName(topic); visible && r.image.TopicsByName[topic] != nil {
+		if name, visible := r.visibleName(topic); visible && r.image.Topic(topic) != nil {
 			queues = append(queues, name)
 		}
 		return queues, r.state.BindingsTo(topic)

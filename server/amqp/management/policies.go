@@ -32,7 +32,7 @@ func (r *request) addSettings(row object, q *queue) {
 	for _, s := range d.Settings() {
 		configs := q.topic.Configs
 		if s.OfGroup {
-			configs = r.image.GroupConfigs[q.topic.Name]
+			configs = r.image.GroupConfigs(q.topic.Name)
 		}
 		holds := r.state.Origin(configs, d, s)
 		if holds.Source != queueing.FromAlter && holds.Value == holds.Unaltered {

@@ -60,7 +60,7 @@ func (r *request) namesAfter(old queueList) (names []routing.Name) {
 		changed, known = metadata.ChangedNames(old.image, r.image)
 	}
 	if !known {
-		for topic := range r.image.TopicsByName {
+		for topic := range r.image.TopicsByName() {
 			if name, visible := r.visibleName(topic); visible {
 				names = append(names, name)
 			}
@@ -74,7 +74,7 @@ func (r *request) namesAfter(old queueList) (names []routing.Name) {
 		if i, found := slices.BinarySearchFunc(names, was, compareListed); found && names[i].Topic() == topic {
 			names = slices.Delete(names, i, i+1)
 		}
-		if name, visible := r.visibleName(topic); visible && r.image.TopicsByName[topic] != nil {
+		if name, visible := r.visibleName(topic); visible && r.image.Topic(topic) != nil {
 			i, _ := slices.BinarySearchFunc(names, name, compareListed)
 			names = slices.Insert(names, i, name)
 		}

@@ -56,7 +56,7 @@ func (r *request) visibleQueues() []*queue { return r.queuesNamed(r.visibleNames
 func (r *request) queuesNamed(names []routing.Name) []*queue {
 	all := make([]*queue, len(names))
 	for i, name := range names {
-		all[i] = r.newQueue(name, r.image.TopicsByName[name.Topic()])
+		all[i] = r.newQueue(name, r.image.Topic(name.Topic()))
 	}
 	return all
 }
@@ -127,7 +127,7 @@ func (r *request) queue() (any, *refusal) {
 	if refused := r.require(kmsg.ACLResourceTypeTopic, name.Topic()); refused != nil {
 		return nil, refused
 	}
-	t := r.image.TopicsByName[name.Topic()]
+	t := r.image.Topic(name.Topic())
 	if t == nil {
 		return nil, errNotFound
 	}

@@ -53,7 +53,7 @@ func (a *Archiver) clean(ctx context.Context, w *workers) {
 			c.freezeCount, c.topicsAt, c.backupAt = len(freezes), now, now
 		}
 		if !now.Before(c.topicsAt) {
-			due, err := w.tier.SweepTopics(ctx, func(topic [16]byte) bool { return image.Topics[topic] != nil })
+			due, err := w.tier.SweepTopics(ctx, func(topic [16]byte) bool { return image.TopicByID(topic) != nil })
 			if c.topicsAt = a.after("deleted topics", err, topicsInterval); !due.IsZero() && due.Before(c.topicsAt) {
 				c.topicsAt = due
 			}
@@ -73,7 +73,7 @@ func (c *cleaner) markTopics(ctx context.Context) {
 		return
 	}
 	image := c.Machine.Image() // a recovery may have brought a topic back
-	maps.DeleteFunc(since, func(topic [16]byte, _ int64) bool { return image.Topics[topic] != nil })
+	maps.DeleteFunc(since, func(topic [16]byte, _ int64) bool { return image.TopicByID(topic) != nil })
 	found, err := c.tier.MarkDeleted(ctx, since)
 	if found && err == nil {
 		c.topicsAt = now

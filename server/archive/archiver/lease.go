@@ -183,7 +183,7 @@ func (a *Archiver) laterTopic(ctx context.Context) (string, error) {
 	}
 	isKnown := func(topic [16]byte) bool {
 		deleted, _ := a.deleted.pending()
-		return a.Machine.Image().Topics[topic] != nil || !deleted[topic].IsZero()
+		return a.Machine.Image().TopicByID(topic) != nil || !deleted[topic].IsZero()
 	}
 	topic, found, err := tier.UnmarkedTopic(ctx, a.store, isKnown)
 	if !found || err != nil {

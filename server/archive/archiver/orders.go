@@ -60,7 +60,7 @@ func (a *Archiver) promote(ctx context.Context, claimed lease.Claim, ordered arc
 	// The operator abandons the topics that this cluster does not have. Their markers count only if
 	// the timeline begins.
 	image := a.Machine.Image()
-	unknown := func(topic [16]byte) bool { return image.Topics[topic] == nil }
+	unknown := func(topic [16]byte) bool { return image.TopicByID(topic) == nil }
 	if err := tier.MarkTopics(ctx, a.store, ordered.Timeline, unknown); err != nil {
 		return claimed, err
 	}

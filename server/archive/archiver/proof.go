@@ -158,7 +158,7 @@ func (a *Archiver) describeLacking(groups []raft.GroupID) string {
 	image := a.Machine.Image()
 	var names []string
 	for _, id := range groups {
-		if t := image.Topics[id.Topic]; t != nil {
+		if t := image.TopicByID(id.Topic); t != nil {
 			names = append(names, fmt.Sprintf("%s-%d", t.Name, id.Partition))
 		}
 	}

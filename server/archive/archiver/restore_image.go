@@ -30,7 +30,7 @@ func restoredImage(
 	image, empty := *old, metadata.NewImage()
 	image.Version, image.NextProducer = old.Version+versionMargin, old.NextProducer+recoveryplan.ProducerMargin
 	image.Brokers, image.Unregistered = empty.Brokers, empty.Unregistered
-	image.Topics, image.TopicsByName, image.BrokerConfigs = empty.Topics, empty.TopicsByName, empty.BrokerConfigs
+	image.BrokerConfigs = empty.BrokerConfigs
 	defaults := maps.Clone(old.BrokerConfigs[raft.NoNode])
 	delete(defaults, archiving.PromoteConfig) // the orders were about the old archive
 	delete(defaults, archiving.ConfirmConfig)
@@ -51,9 +51,10 @@ func restoredImage(
 	}
 	placed := 0
 	var leftOut []string
-	for _, id := range slices.SortedFunc(maps.Keys(old.Topics), metadata.TopicID.Compare) {
-		t := *old.Topics[id]
+	for _, stored := range old.Topics() {
+		t := *stored
 		if !wanted(&t) {
+			image.DeleteTopic(stored)
 			leftOut = append(leftOut, t.Name)
 			continue
 		}
@@ -62,7 +63,7 @@ func restoredImage(
 			t.Partitions[n] = metadata.Partition{Replicas: placeReplicas(p.Target(), nodes, placed, t.Internal())}
 			placed++
 		}
-		image.Topics[id], image.TopicsByName[t.Name] = &t, &t
+		image.SetTopic(&t)
 	}
 	backup.DropRouting(&image, leftOut)
 	return withoutStraySchedules(&image)
@@ -72,27 +73,23 @@ func restoredImage(
 // Otherwise a later queue of the same name would get their messages. It does not change the maps that
 // the image shares with others.
 func withoutStraySchedules(image *metadata.Image) *metadata.Image {
-	image.GroupConfigs = withoutStrays(image, image.GroupConfigs, func(config string) bool { return strings.HasPrefix(config, schedule.ConfigPrefix) })
-	image.Owners = withoutStrays(image, image.Owners, func(key owner.Key) bool { return key.Kind == owner.Schedule })
-	return image
-}
-
-// withoutStrays copies a map by group. In a group without a topic of its name, it leaves out the keys
-// that are stray.
-func withoutStrays[K comparable, V any](
-	image *metadata.Image, groups map[string]map[K]V, stray func(K) bool,
-) map[string]map[K]V {
-	kept := map[string]map[K]V{}
-	for group, values := range groups {
-		if image.TopicsByName[group] == nil {
-			values = maps.Clone(values)
-			maps.DeleteFunc(values, func(key K, _ V) bool { return stray(key) })
-		}
-		if len(values) > 0 {
-			kept[group] = values
+	for group, configs := range image.AllGroupConfigs() {
+		if image.Topic(group) == nil {
+			configs = maps.Clone(configs)
+			maps.DeleteFunc(
+				configs, func(name, _ string) bool { return strings.HasPrefix(name, schedule.ConfigPrefix) },
+			)
+			image.SetGroupConfigs(group, configs)
 		}
 	}
-	return kept
+	for group, owners := range image.AllOwners() {
+		if image.Topic(group) == nil {
+			owners = maps.Clone(owners)
+			maps.DeleteFunc(owners, func(key owner.Key, _ owner.Owner) bool { return key.Kind == owner.Schedule })
+			image.SetOwners(group, owners)
+		}
+	}
+	return image
 }
 
 // placeReplicas returns the replicas of the nth partition. It keeps its old ones if the new cluster

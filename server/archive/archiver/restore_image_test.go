@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 
 	"balsa/raft"
@@ -13,16 +14,19 @@ func TestSchedulesAreRestoredOnlyWithTheirQueue(t *testing.T) {
 	old := metadata.NewImage()
 	for i, name := range []string{"kept", "left"} {
 		topic := &metadata.Topic{ID: metadata.TopicID{7, byte(i)}, Name: name}
-		old.Topics[topic.ID], old.TopicsByName[name] = topic, topic
-		old.GroupConfigs[name] = map[string]string{"share.schedule.s": "{}", "share.ordering": "key"}
-		old.Owners[name] = map[owner.Key]owner.Owner{owner.OfSchedule("s"): {}}
+		old.SetTopic(topic)
+		old.SetGroupConfigs(name, map[string]string{"share.schedule.s": "{}", "share.ordering": "key"})
+		old.SetOwners(name, map[owner.Key]owner.Owner{owner.OfSchedule("s"): {}})
 	}
 	image := restoredImage(old, func(t *metadata.Topic) bool { return t.Name == "kept" }, []raft.NodeID{1}, false)
 	const want = "map[kept:map[share.ordering:key share.schedule.s:{}] left:map[share.ordering:key]]"
-	if got := fmt.Sprint(image.GroupConfigs); got != want || len(image.Owners) != 1 || len(image.Owners["kept"]) != 1 {
-		t.Errorf("configs %s, owners %v", got, image.Owners)
+	if got := fmt.Sprint(
+		maps.Collect(image.AllGroupConfigs()),
+	); got != want || len(maps.Collect(image.AllOwners())) != 1 ||
+		len(image.Owners("kept")) != 1 {
+		t.Errorf("configs %s, owners %v", got, maps.Collect(image.AllOwners()))
 	}
-	if len(old.GroupConfigs["left"]) != 2 || len(old.Owners["left"]) != 1 {
+	if len(old.GroupConfigs("left")) != 2 || len(old.Owners("left")) != 1 {
 		t.Error("the backup's image has changed")
 	}
 }

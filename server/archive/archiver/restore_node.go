@@ -62,7 +62,7 @@ func PlanNodeRestore(
 	)
 	n.agreed = n.resolver.Agreed(n.Image)
 	for _, name := range q.KeepExpired {
-		t := n.Image.TopicsByName[name]
+		t := n.Image.Topic(name)
 		if t == nil || t.Internal() {
 			return nil, fmt.Errorf("--keep-expired: %w of a topic %q in this restore", backup.ErrNoBackup, name)
 		}
@@ -83,7 +83,7 @@ func PlanNodeRestore(
 
 // limits returns those of a topic in the new cluster.
 func (n *NodeRestore) limits(old *metadata.Topic) backup.Limits {
-	config := n.resolver.TopicConfig(n.agreed, n.Image.Topics[old.ID])
+	config := n.resolver.TopicConfig(n.agreed, n.Image.TopicByID(old.ID))
 	return backup.LimitsOf(&config, old.Configs)
 }
 
@@ -98,7 +98,7 @@ func (n *NodeRestore) identify(ctx context.Context, keepExpired []string) error 
 	}
 	tiered := n.plan.WereTiered()
 	for _, g := range n.plan.Groups { // the settings count only where they decide about a segment
-		config := n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic])
+		config := n.resolver.TopicConfig(n.Image, n.Image.TopicByID(g.ID.Topic))
 		fmt.Fprintln(sum, g.ID, n.place.Archive != nil && len(g.Catalog.Segments) > 0 &&
 			backup.IsTiered(&config, tiered[g.ID.Topic]))
 	}
@@ -183,7 +183,7 @@ func (n *NodeRestore) claimArchive(ctx context.Context) error {
 // spareNodes returns lease.Origin.Spare.
 func spareNodes(image *metadata.Image) int {
 	fewest := metadata.CoordinatorReplicas
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		for _, p := range t.Partitions {
 			fewest = min(fewest, len(p.Replicas))
 		}
@@ -237,7 +237,7 @@ func (n *NodeRestore) begin(logs *restoredLogs) (shards []*coordinator.Rebuild, 
 			shard, err = coordinator.NewRebuild(g.State)
 			shards = append(shards, shard)
 		} else if voters, held := n.voters(g.ID); held {
-			logs.add(g, g.ID, voters, n.resolver.TopicConfig(n.Image, n.Image.Topics[g.ID.Topic]))
+			logs.add(g, g.ID, voters, n.resolver.TopicConfig(n.Image, n.Image.TopicByID(g.ID.Topic)))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("restore %s: %w", g.Name(), err)

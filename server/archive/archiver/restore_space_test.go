@@ -95,7 +95,7 @@ func (f *backedUp) deleteRecords(to uint64) {
 // failure that the node reports.
 func (f *backedUp) restore() (log.Offset, error) {
 	f.T.Helper()
-	old, settings := f.Image.Topics[archivetest.Topic()], config.Default()
+	old, settings := f.Image.TopicByID(archivetest.Topic()), config.Default()
 	order := metadata.RestoreOrder{Topic: old.ID, Point: time.Now().UnixMilli(), Partitions: 1}
 	topic := &metadata.Topic{
 		ID: metadata.TopicID{8}, Name: "new", Partitions: old.Partitions, Configs: old.OwnConfigs(),

@@ -137,10 +137,10 @@ func (t *topicRestorer) Run(ctx context.Context) {
 func (t *topicRestorer) due() (due []*metadata.Topic) {
 	t.mu.Lock()
 	image, jobs := t.Image(), maps.Clone(t.jobs)
-	maps.DeleteFunc(t.jobs, func(id metadata.TopicID, _ restoreJob) bool { return image.Topics[id] == nil })
+	maps.DeleteFunc(t.jobs, func(id metadata.TopicID, _ restoreJob) bool { return image.TopicByID(id) == nil })
 	t.mu.Unlock()
 	for id, j := range jobs {
-		switch topic := image.Topics[id]; {
+		switch topic := image.TopicByID(id); {
 		case topic == nil:
 			t.Health.Report(health.Restore, j.name, nil)
 			_ = t.FS.RemoveAll(t.topicDir(id)) // or else at the next start
@@ -161,7 +161,7 @@ func (t *topicRestorer) restore(ctx context.Context, topic *metadata.Topic) erro
 	defer cancel()
 	watch.Go(func() {
 		timers.Every(ctx, time.Second, func() {
-			if t.Image().Topics[topic.ID] == nil {
+			if t.Image().TopicByID(topic.ID) == nil {
 				cancel()
 			}
 		})

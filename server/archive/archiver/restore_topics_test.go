@@ -20,7 +20,7 @@ func TestAFinalFailureIsReportedAndNotRepeated(t *testing.T) {
 		var image atomic.Pointer[metadata.Image]
 		topic := &metadata.Topic{ID: metadata.TopicID{7}, Name: "t"}
 		image.Store(metadata.NewImage())
-		image.Load().Topics[topic.ID] = topic
+		image.Load().SetTopic(topic)
 		archive, _ := store.Wrap(new(storetest.Memory), "") // without a key it cannot fail
 		logger := slog.New(slog.DiscardHandler)
 		topics, err := newTopicRestorer(topicRestorerConfig{

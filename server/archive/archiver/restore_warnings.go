@@ -35,7 +35,7 @@ func nameList(noun string, set map[string]bool) string {
 }
 
 func (n *NodeRestore) config(id metadata.TopicID) metadata.TopicConfig {
-	return n.resolver.TopicConfig(n.Image, n.Image.Topics[id])
+	return n.resolver.TopicConfig(n.Image, n.Image.TopicByID(id))
 }
 
 // notableBytes is the size of a tiered partition's log from which a restore speaks of it.
@@ -81,7 +81,7 @@ func (n *NodeRestore) tieringWarnings() (warnings []string) {
 func (n *NodeRestore) replicaWarnings() []string {
 	want, few := min(len(n.Nodes), metadata.CoordinatorReplicas), map[string]bool{}
 	hasFew := func(p metadata.Partition) bool { return len(p.Replicas) < want }
-	for _, t := range n.Image.Topics {
+	for _, t := range n.Image.Topics() {
 		if !t.Internal() && slices.ContainsFunc(t.Partitions, hasFew) {
 			few[t.Name] = true
 		}
@@ -96,9 +96,9 @@ func (n *NodeRestore) replicaWarnings() []string {
 // leftOutWarnings names the parts of the old metadata that the new metadata lacks, or refers to in
 // vain.
 func leftOutWarnings(old, restored *metadata.Image) (warnings []string) {
-	leftOut := func(topic string) bool { return old.TopicsByName[topic] != nil && restored.TopicsByName[topic] == nil }
+	leftOut := func(topic string) bool { return old.Topic(topic) != nil && restored.Topic(topic) == nil }
 	letters, sources := map[string]bool{}, map[string]bool{}
-	for group, configs := range restored.GroupConfigs {
+	for group, configs := range restored.AllGroupConfigs() {
 		if leftOut(group) {
 			continue
 		}
@@ -108,7 +108,7 @@ func leftOutWarnings(old, restored *metadata.Image) (warnings []string) {
 				letters[value] = true
 			}
 			if topic, ok := strings.CutPrefix(name, metadata.ShareFilterPrefix); ok && leftOut(topic) &&
-				restored.TopicsByName[group] != nil {
+				restored.Topic(group) != nil {
 				sources[topic] = true
 			}
 		}
@@ -130,7 +130,7 @@ func leftOutWarnings(old, restored *metadata.Image) (warnings []string) {
 	if len(bound) > 0 {
 		warnings = append(warnings, "the exchanges come back without the bindings of "+nameList("topic", bound))
 	}
-	if len(restored.Topics) < len(old.Topics) {
+	if restored.TopicCount() < old.TopicCount() {
 		warnings = append(warnings, "the offsets of groups in the other topics, and the schedules of other queues, "+
 			"do not come back")
 	}

@@ -65,7 +65,7 @@ func (r *Reader) Candidates(ctx context.Context, names []string, from, to, at in
 // ImageWith returns the metadata at a time at which a topic existed. It fails if that lacks the topic.
 func (r *Reader) ImageWith(ctx context.Context, c *Candidate, at int64) (*metadata.Image, error) {
 	v, err := r.Version(ctx, at)
-	if err == nil && v.Image.Topics[c.ID] == nil {
+	if err == nil && v.Image.TopicByID(c.ID) == nil {
 		err = fmt.Errorf("%w: the store has lost the metadata of topic %s at %s", ErrIncomplete, c.Name, FormatTime(at))
 	}
 	return v.Image, err

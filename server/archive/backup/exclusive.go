@@ -1,8 +1,6 @@
 package backup
 
 import (
-	"maps"
-
 	"balsa/server/metadata"
 )
 
@@ -11,7 +9,7 @@ import (
 
 // IsExclusive reports whether a topic is an exclusive queue.
 func IsExclusive(image *metadata.Image, topic metadata.TopicID) bool {
-	t := image.Topics[topic]
+	t := image.TopicByID(topic)
 	return t != nil && image.Routing.Queue(t.Name).IsExclusive()
 }
 
@@ -20,7 +18,7 @@ func WithoutExclusive(image *metadata.Image) *metadata.Image {
 	var names []string
 	var deletions []metadata.Record
 	for q := range image.Routing.Queues() {
-		if t := image.TopicsByName[q.Name.Topic()]; t != nil && q.IsExclusive() {
+		if t := image.Topic(q.Name.Topic()); t != nil && q.IsExclusive() {
 			names, deletions = append(names, t.Name), append(deletions, metadata.TopicDeleted{ID: t.ID})
 		}
 	}
@@ -35,11 +33,10 @@ func WithoutExclusive(image *metadata.Image) *metadata.Image {
 // DropRouting removes the bindings and declarations of some topics from a new image. As in a
 // deletion, the group of a declared queue loses its configs and owners.
 func DropRouting(image *metadata.Image, topics []string) {
-	image.GroupConfigs, image.Owners = maps.Clone(image.GroupConfigs), maps.Clone(image.Owners)
 	for _, name := range topics {
 		if q := image.Routing.Queue(name); q != nil && !q.IsStream() {
-			delete(image.GroupConfigs, name)
-			delete(image.Owners, name)
+			image.SetGroupConfigs(name, nil)
+			image.SetOwners(name, nil)
 		}
 	}
 	for _, change := range image.Routing.TopicsDeleted(topics) {

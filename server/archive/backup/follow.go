@@ -69,7 +69,7 @@ func (w *Writer) drop(c *chain) {
 	w.wakeUps.Cancel(&c.wakeUp)
 	delete(w.chains, c.ID)
 	delete(w.awake, c.ID)
-	if w.proof.stale = true; !c.current || w.Journal.latest().Topics[c.ID.Topic] != nil {
+	if w.proof.stale = true; !c.current || w.Journal.latest().TopicByID(c.ID.Topic) != nil {
 		w.listedAll = 0
 	}
 }

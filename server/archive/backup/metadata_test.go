@@ -126,13 +126,19 @@ func (f *fixture) checkVersion(at int64, want *metadata.Image) {
 	want = WithoutExclusive(want)
 	stated := func(from *metadata.Image) []byte { // without the version and the tombstones
 		image := metadata.NewImage()
-		image.Topics, image.Routing, image.GroupConfigs = from.Topics, from.Routing, from.GroupConfigs
+		image.Routing = from.Routing
+		for _, t := range from.Topics() {
+			image.SetTopic(t)
+		}
+		for group, configs := range from.AllGroupConfigs() {
+			image.SetGroupConfigs(group, configs)
+		}
 		return image.Snapshot()
 	}
 	if !bytes.Equal(stated(v.Image), stated(want)) {
 		f.T.Fatalf("at %d the backup has version %d, want %d", at, v.Image.Version, want.Version)
 	}
-	for id, t := range want.Topics {
+	for id, t := range want.Topics() {
 		if tiered := slices.Contains(v.Tiered, id); tiered != f.writer.IsTiered(want, t) {
 			f.T.Fatalf("at %d, %s is tiered: %t", at, t.Name, tiered)
 		}
@@ -213,13 +219,13 @@ func TestEveryVersionOfTheMetadataComesBack(t *testing.T) {
 				last = f.round()
 				versions[last] = f.Image
 				image := WithoutExclusive(f.Image)
-				for id, topic := range image.Topics {
+				for id, topic := range image.Topics() {
 					if want[id] == nil {
 						want[id] = &Candidate{Outline: outlineOf(topic), Created: last}
 					}
 				}
 				for id, c := range want {
-					if image.Topics[id] == nil && c.Deleted == 0 {
+					if image.TopicByID(id) == nil && c.Deleted == 0 {
 						c.Deleted, c.Last = last, last-1
 					}
 				}

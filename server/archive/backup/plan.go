@@ -23,7 +23,7 @@ type Plan struct {
 	Asked  int64
 	Image  *metadata.Image
 	Tiered []metadata.TopicID // see Version
-	Groups []*Group          // ordered by topic and partition
+	Groups []*Group           // ordered by topic and partition
 	// Losses are the objects and entries that the backup should have, and has not. Replay adds to
 	// them.
 	Losses []error
@@ -104,7 +104,7 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*metadata.To
 	}
 	p := &Plan{Point: point, Image: now.Image, Tiered: now.Tiered, reader: r, since: now.Time, listed: map[name]bool{}}
 	p.Missing, p.wanted, p.copyTime = slices.Clone(r.missing), wanted, now.copyTime
-	for _, t := range now.Image.Topics {
+	for _, t := range now.Image.Topics() {
 		for n := 0; n < len(t.Partitions) && wanted(t); n++ {
 			_, old := earlier.Image.Partition(t.ID, int32(n))
 			p.Groups = append(p.Groups, &Group{ID: raft.GroupID{Topic: t.ID, Partition: int32(n)}, Topic: t, Catalog: new(catalog.Catalog), young: !old})
@@ -120,7 +120,7 @@ func (r *Reader) Plan(ctx context.Context, point int64, wanted func(*metadata.To
 func (p *Plan) require(topics []string) error {
 	p.required = topics
 	for _, name := range topics {
-		if p.Image.TopicsByName[name] == nil {
+		if p.Image.Topic(name) == nil {
 			return fmt.Errorf("%w of a topic %q at %s", ErrNoBackup, name, FormatTime(p.Point))
 		}
 	}

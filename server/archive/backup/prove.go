@@ -138,7 +138,7 @@ func (w *Writer) makeReport(image *metadata.Image) *Report {
 		}
 	}
 	for id, t := range p.topics {
-		if image.Topics[id] != nil {
+		if image.TopicByID(id) != nil {
 			r.Topics = append(r.Topics, t)
 		}
 	}

@@ -164,7 +164,7 @@ func (s *search) readChanges(ctx context.Context) error {
 func (s *search) seeVersion(ctx context.Context, version int) error {
 	v, err := s.Version(ctx, s.versions[version].time)
 	if err == nil {
-		for _, t := range v.Image.Topics {
+		for _, t := range v.Image.Topics() {
 			s.see(version, outlineOf(t))
 		}
 	} else if !errors.Is(err, ErrNoBackup) {

@@ -33,7 +33,7 @@ func (r *Reader) WholeTransactions(ctx context.Context, point int64, wanted func
 		return point, err
 	}
 	found, err := r.hasTransactions(ctx, even-transactionMargin.Milliseconds(), point, func(id raft.GroupID) bool {
-		t := v.Image.Topics[id.Topic]
+		t := v.Image.TopicByID(id.Topic)
 		return t != nil && wanted(t)
 	})
 	switch {

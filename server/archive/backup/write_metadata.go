@@ -102,7 +102,7 @@ func (w *Writer) storeMetadata(ctx context.Context, at int64, inFull bool) error
 // may refer to them.
 func (w *Writer) fullCopy(at int64, image *metadata.Image) (name, []object.Part) {
 	var tiered tieredTable
-	for id, t := range image.Topics {
+	for id, t := range image.Topics() {
 		if w.IsTiered(image, t) {
 			tiered.topics = append(tiered.topics, id)
 		}

@@ -52,7 +52,8 @@ func newInventoryFixture(t *testing.T) *inventoryFixture {
 		view: replica.View{Catalog: new(catalog.Catalog)}, leads: 1,
 	}
 	topic := &metadata.Topic{ID: metadata.TopicID{7}, Name: "t", Partitions: make([]metadata.Partition, 1)}
-	f.image.Topics[topic.ID], f.image.TopicsByName["t"], f.image.Brokers[1] = topic, topic, metadata.Broker{}
+	f.image.SetTopic(topic)
+	f.image.Brokers[1] = metadata.Broker{}
 	f.leader = replica.Leader{ID: raft.GroupID{Topic: topic.ID}, Epoch: 1, View: func() replica.View { return f.view }}
 	var err error
 	f.plog, _, err = log.Open("/log", log.Options{FS: vfs.NewMem()})

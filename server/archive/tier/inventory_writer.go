@@ -190,7 +190,7 @@ func (w *InventoryWriter) content() *inventory {
 			v.topics = append(v.topics, InventoryTopic{t.ID, t.Name, int32(len(t.Partitions))})
 		}
 	}
-	maps.DeleteFunc(w.known, func(id raft.GroupID, _ cachedRange) bool { return image.Topics[id.Topic] == nil })
+	maps.DeleteFunc(w.known, func(id raft.GroupID, _ cachedRange) bool { return image.TopicByID(id.Topic) == nil })
 	for _, k := range w.known {
 		v.ranges = append(v.ranges, k.archivedRange)
 	}

@@ -72,7 +72,7 @@ func TestNewTopicsCostTheInventoryNoMoreInALargeCluster(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newInventoryFixture(t)
 			for i := range topics {
-				f.image.TopicsByName[fmt.Sprint(i)] = &metadata.Topic{Name: fmt.Sprint(i)}
+				f.image.SetTopic(&metadata.Topic{Name: fmt.Sprint(i)})
 			}
 			w := f.writer(1, 1)
 			w.Version = func() uint64 { return uint64(time.Now().Unix()) }

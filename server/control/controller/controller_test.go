@@ -33,7 +33,7 @@ func (f *fakeCluster) mustCreate(id raft.NodeID, name string) {
 	if code, err := f.create(f.t.Context(), id, name); code != 0 || err != nil {
 		f.t.Fatalf("create %s on node %d: code %d, %v", name, id, code, err)
 	}
-	if f.node(id).Machine.Image().TopicsByName[name] == nil {
+	if f.node(id).Machine.Image().Topic(name) == nil {
 		f.t.Fatalf("node %d does not have topic %s", id, name)
 	}
 }
@@ -62,7 +62,7 @@ func TestClusterComesUp(t *testing.T) {
 		synctest.Wait()
 		img := f.node(1).Machine.Image()
 		if img.ClusterID == "" || len(img.Brokers) != 3 ||
-			len(img.Topics[metadata.CoordinatorTopic].Partitions) != metadata.CoordinatorShards {
+			len(img.TopicByID(metadata.CoordinatorTopic).Partitions) != metadata.CoordinatorShards {
 			t.Errorf("image %+v", img)
 		}
 		for _, n := range f.nodes[1:] {
@@ -118,7 +118,7 @@ func TestAnswerWaitsForTheLocalImage(t *testing.T) {
 			t.Fatal("answered before the topic was here")
 		default:
 		}
-		if f.node(1).Machine.Image().TopicsByName["t"] == nil {
+		if f.node(1).Machine.Image().Topic("t") == nil {
 			t.Fatal("the leader has not created the topic")
 		}
 		f.hold(3, false)
@@ -224,7 +224,7 @@ func TestLostLeadershipAfterCommit(t *testing.T) {
 		f.deposeNextProposer(true)
 		f.mustCreate(1, "t")
 		n := 0
-		for _, topic := range f.node(1).Machine.Image().TopicsByName {
+		for _, topic := range f.node(1).Machine.Image().TopicsByName() {
 			if !topic.Internal() {
 				n++
 			}

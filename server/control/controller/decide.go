@@ -83,7 +83,7 @@ func (c *Controller) decide(
 func (c *Controller) logDeletions(img *metadata.Image, records []metadata.Record) {
 	for _, r := range records {
 		deleted, ok := r.(metadata.TopicDeleted)
-		t := img.Topics[deleted.ID]
+		t := img.TopicByID(deleted.ID)
 		if !ok || t == nil {
 			continue
 		}

@@ -96,7 +96,7 @@ func (c *Controller) registeredIn(img *metadata.Image) bool {
 // bootstrap gives a new cluster its id and its coordinator shards.
 func (c *Controller) bootstrap(ctx context.Context) error {
 	img := c.Machine.Image()
-	if img.ClusterID != "" && img.Topics[metadata.CoordinatorTopic] != nil {
+	if img.ClusterID != "" && img.TopicByID(metadata.CoordinatorTopic) != nil {
 		return nil
 	}
 	return c.change(ctx, c.Decider.Bootstrap)

@@ -78,7 +78,7 @@ func (s *startup) compareQueue(ctx context.Context, spec *queue.Spec) error {
 // cluster has and the configuration lacks, so that an option that was taken out is a difference, too.
 func (s *startup) withDefaults(spec queue.Spec, group string) queue.Spec {
 	image, empty := s.Image(), metadata.NewImage()
-	set := image.GroupConfigs[group]
+	set := image.GroupConfigs(group)
 	ofTopic, ofGroup := map[string]string{}, map[string]string{}
 	if spec.TTL == 0 && !strings.Contains(spec.Configs[queue.ConfigCleanupPolicy], "delete") {
 		ofTopic[queue.ConfigRetention] = "-1"

@@ -70,12 +70,12 @@ func (i *Wanted) names() (all []configured) {
 func lookUp(image *metadata.Image, c configured) (historyEntry, bool) {
 	switch c.Kind {
 	case scheduleKind:
-		stored, err := schedule.Read(image.GroupConfigs[c.Queue][schedule.ConfigPrefix+c.Name])
+		stored, err := schedule.Read(image.GroupConfigs(c.Queue)[schedule.ConfigPrefix+c.Name])
 		return historyEntry{c, stored.Created}, err == nil
 	case groupKind:
-		return historyEntry{configured: c}, image.TopicsByName[c.Queue] != nil
+		return historyEntry{configured: c}, image.Topic(c.Queue) != nil
 	}
-	return historyEntry{configured: c}, image.TopicsByName[c.Name] != nil
+	return historyEntry{configured: c}, image.Topic(c.Name) != nil
 }
 
 func (s *startup) readHistory() (h history) {

@@ -132,7 +132,7 @@ func (s *startup) run(ctx context.Context) {
 	before := s.Image()
 	for _, t := range s.initial.Topics {
 		s.insist(ctx, t.Name, func() error {
-			if found := s.Image().TopicsByName[t.Name]; found != nil {
+			if found := s.Image().Topic(t.Name); found != nil {
 				s.compareTopic(&t, found)
 				return nil
 			}

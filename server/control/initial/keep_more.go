@@ -55,7 +55,7 @@ func topicConfigs(spec *queue.Spec) map[string]string {
 
 func keepMore(ctx context.Context, c Config, name string, wanted map[string]string, control Control) error {
 	image := c.Image()
-	t := image.TopicsByName[name]
+	t := image.Topic(name)
 	if t == nil {
 		return nil
 	}
@@ -90,7 +90,7 @@ func keepMore(ctx context.Context, c Config, name string, wanted map[string]stri
 func (s *startup) keepDeadLetters(ctx context.Context, spec *queue.Spec, d queue.Difference) (bool, error) {
 	change := queue.Spec{Name: spec.Name, Groups: []string{d.Group}, IfNotExists: true}
 	image := s.Image()
-	hasLetters := image.GroupConfigs[d.Group][metadata.ConfigDeadLetterTopic] != ""
+	hasLetters := image.GroupConfigs(d.Group)[metadata.ConfigDeadLetterTopic] != ""
 	switch limit := int(s.Resolver.ShareConfig(image, d.Group, true).DeliveryLimit); {
 	case d.Setting == "max-deliveries" && limit > 0 && spec.MaxDeliveries > limit:
 		change.MaxDeliveries, change.NoDeadLetters = spec.MaxDeliveries, !hasLetters

@@ -36,7 +36,7 @@ func (s *startup) checkSchedules() error {
 		case slices.ContainsFunc(s.initial.Queues, makes):
 		case at >= 0 && queue.IsQueue(cmp.Or(s.initial.Topics[at].Configs[queue.ConfigCleanupPolicy],
 			s.Resolver.BrokerValue(image, "log.cleanup.policy"))):
-		case at >= 0 || image.TopicsByName[wanted.Queue] != nil:
+		case at >= 0 || image.Topic(wanted.Queue) != nil:
 			err = &queue.NotQueueError{Topic: wanted.Queue}
 		default:
 			err = &queue.NotFoundError{Queue: wanted.Queue}
@@ -90,7 +90,7 @@ func (s *startup) createSchedule(ctx context.Context, wanted *queue.Schedule) er
 // twins returns the schedules of other queues that have the name of wanted, and that the configuration
 // does not name. They have only the fields that tell a job: the line and the message.
 func (s *startup) twins(wanted *queue.Schedule) (all []queue.Schedule) {
-	for name, configs := range s.Image().GroupConfigs {
+	for name, configs := range s.Image().AllGroupConfigs() {
 		value, ok := configs[schedule.ConfigPrefix+wanted.Name]
 		if ok && !slices.Contains(s.names, configured{scheduleKind, wanted.Name, name}) {
 			stored, _ := schedule.Read(value) // the controller wrote it

@@ -136,7 +136,7 @@ func (c *AwaitingController) groups(topics []string) []raft.GroupID {
 	image := c.controller.Machine.Image()
 	var ids []raft.GroupID
 	for _, name := range topics {
-		t := image.TopicsByName[name]
+		t := image.Topic(name)
 		if t == nil {
 			continue
 		}

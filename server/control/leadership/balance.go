@@ -86,7 +86,7 @@ func (b *balancer) transfer(
 		if l := g.Leadership(); l.Leader != b.node || !l.Ready {
 			continue
 		}
-		topic := image.Topics[g.ID().Topic]
+		topic := image.TopicByID(g.ID().Topic)
 		if topic == nil || int(g.ID().Partition) >= len(topic.Partitions) {
 			continue
 		}

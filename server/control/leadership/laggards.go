@@ -167,7 +167,7 @@ func (v *View) Suspect(node raft.NodeID) {
 
 // addAll adds all replicas on a node. The caller holds l.mu.
 func (l *laggards) addAll(node raft.NodeID, image *metadata.Image) {
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		for n := range t.Partitions {
 			if slices.Contains(t.Partitions[n].Replicas, node) {
 				l.behind[replica{groupOf(t.ID, int32(n)), node}] = struct{}{}

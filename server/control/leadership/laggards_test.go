@@ -33,9 +33,9 @@ var laggingGroup = raft.GroupID{Topic: [16]byte{1}, Partition: 0}
 func newLagWorld(t *testing.T, network *peertest.Network) *lagWorld {
 	w := &lagWorld{leads: 2, epoch: 5, processes: map[raft.NodeID]uint64{1: 10, 2: 20, 3: 30}, answers: map[raft.NodeID]replicas{}}
 	image := metadata.NewImage()
-	image.Topics[laggingGroup.Topic] = &metadata.Topic{
+	image.SetTopic(&metadata.Topic{
 		ID: laggingGroup.Topic, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 2, 3}}},
-	}
+	})
 	for n := range w.processes {
 		image.Brokers[n] = metadata.Broker{ID: n}
 	}
@@ -148,7 +148,7 @@ func TestEndedProcessIsNotConfirmed(t *testing.T) {
 func (w *lagWorld) assign(partitions ...metadata.Partition) {
 	next := metadata.NewImage()
 	next.Version, next.Brokers = w.metadata.Version+1, maps.Clone(w.metadata.Brokers)
-	next.Topics[laggingGroup.Topic] = &metadata.Topic{ID: laggingGroup.Topic, Partitions: partitions}
+	next.SetTopic(&metadata.Topic{ID: laggingGroup.Topic, Partitions: partitions})
 	w.metadata = next
 }
 

@@ -36,7 +36,7 @@ func TestLeaderTableKeepsTheNewest(t *testing.T) {
 		}
 	}
 	with, without := metadata.NewImage(), metadata.NewImage()
-	with.Topics[id.Topic] = &metadata.Topic{ID: id.Topic, Partitions: make([]metadata.Partition, 1)}
+	with.SetTopic(&metadata.Topic{ID: id.Topic, Partitions: make([]metadata.Partition, 1)})
 	table.Forget(metadata.ChangedTopics(without, without))
 	if got := table.get(id); got.Leader != 3 {
 		t.Errorf("news of a topic that is yet to come were dropped: %+v", got)

@@ -136,7 +136,7 @@ func poll(ctx context.Context, timeout time.Duration, done func() bool) {
 
 // allLed reports whether this broker knows a leader for each of its partitions.
 func (v *View) allLed() bool {
-	if v.Image().Topics[metadata.CoordinatorTopic] == nil {
+	if v.Image().TopicByID(metadata.CoordinatorTopic) == nil {
 		return false // the cluster is still being created
 	}
 	if v.metadata.Joining() {

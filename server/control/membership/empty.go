@@ -68,7 +68,7 @@ func (j *joins) awaitsRestore(image *metadata.Image, node raft.NodeID) (awaits, 
 	if _, registered := image.Brokers[node]; !j.fromBackup || registered || image.Unregistered[node] {
 		return false, false
 	}
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		for _, p := range t.Partitions {
 			if voters := p.Original(); !t.Internal() && slices.Contains(voters, node) {
 				awaits, needed = true, needed || len(voters) < 3

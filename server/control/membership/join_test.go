@@ -77,9 +77,10 @@ func TestJoinIsRefused(t *testing.T) {
 		t.Errorf("is node 3 registered: %+v, %v", answer, err)
 	}
 	image.Unregistered[6], j.fromBackup = true, true
-	image.Topics[metadata.TopicID{1}] = &metadata.Topic{
+	image.SetTopic(&metadata.Topic{
+		ID:         metadata.TopicID{1},
 		Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 8}}},
-	}
+	})
 	checkEmptyDirectories(t, listener.Addr().String())
 	image.ClusterID = ""
 	_, err = peer.CallAddress(t.Context(), peer.Dialer{}, listener.Addr().String(), 4, joinService,

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
-	"maps"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -47,7 +46,7 @@ func TestMoveWithoutProgressGivesUpItsSlot(t *testing.T) {
 			Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1, 2}, Adding: []raft.NodeID{2}}},
 		}
 		image := metadata.NewImage()
-		image.Topics[topic.ID] = topic
+		image.SetTopic(topic)
 		r.image = func() *metadata.Image { return image }
 		g := copying{time.Now(), 60}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -83,7 +82,7 @@ func TestOnlyChangedPartitionsAreChecked(t *testing.T) {
 		topic := &metadata.Topic{
 			ID: metadata.TopicID{1, byte(i)}, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{2}}},
 		}
-		image.Topics[topic.ID] = topic
+		image.SetTopic(topic)
 	}
 	looked := 0
 	r.image, r.outages = func() *metadata.Image { return image }, noOutages{}
@@ -95,10 +94,9 @@ func TestOnlyChangedPartitionsAreChecked(t *testing.T) {
 	for _, want := range []int{100, 0, 1, 0} {
 		if want == 1 {
 			next := *image
-			next.Topics = maps.Clone(image.Topics)
-			next.Topics[metadata.TopicID{1, 7}] = &metadata.Topic{
+			next.SetTopic(&metadata.Topic{
 				ID: metadata.TopicID{1, 7}, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{2, 3}}},
-			}
+			})
 			image = &next
 		}
 		looked = 0

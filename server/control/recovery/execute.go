@@ -170,8 +170,8 @@ func (n *node) atLeaders(ctx context.Context, p *plan, wanted func(raft.GroupID)
 			}
 		}
 		now := n.Machine.Image()
-		for _, t := range p.image.Topics {
-			deleted := now.Version >= p.image.Version && now.Topics[t.ID] == nil
+		for _, t := range p.image.Topics() {
+			deleted := now.Version >= p.image.Version && now.TopicByID(t.ID) == nil
 			for number := range t.Partitions {
 				if id := (raft.GroupID{Topic: t.ID, Partition: int32(number)}); wanted(id) && !done[id] && !deleted {
 					return cmp.Or(err, fmt.Errorf("%s-%d has no leader", t.Name, number))

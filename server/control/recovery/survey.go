@@ -65,7 +65,7 @@ func (n *node) replay(own *raft.Standing) (*metadata.Image, error) {
 // membersOf returns the nodes that are registered, vote on the metadata, or have replicas.
 func membersOf(image *metadata.Image, r *report) []raft.NodeID {
 	nodes := slices.AppendSeq(slices.Clone(r.Metadata.Voters), maps.Keys(image.Brokers))
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		for _, p := range t.Partitions {
 			nodes = append(nodes, p.Replicas...)
 		}

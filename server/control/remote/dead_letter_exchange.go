@@ -26,7 +26,7 @@ func (l *DeadLetters) writeToExchange(ctx context.Context, from metadata.TopicPa
 		return err
 	}
 	image := l.Image()
-	source := image.Topics[from.Topic]
+	source := image.TopicByID(from.Topic)
 	if source == nil {
 		return nil
 	}
@@ -37,8 +37,8 @@ func (l *DeadLetters) writeToExchange(ctx context.Context, from metadata.TopicPa
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
-		t := image.TopicsByName[name]
-		if err := l.insist(ctx, from, l.place(t, from, byTopic[name])); err != nil && l.Image().Topics[t.ID] != nil {
+		t := image.Topic(name)
+		if err := l.insist(ctx, from, l.place(t, from, byTopic[name])); err != nil && l.Image().TopicByID(t.ID) != nil {
 			return err
 		}
 	}
@@ -71,7 +71,7 @@ func (l *DeadLetters) route(
 	own, _ := routing.LinkOf(q)
 	shared := map[string]batch.Record{} // by priority: queues share their records
 	for _, queue := range route.Queues {
-		t := image.TopicsByName[name.Sibling(queue).Topic()]
+		t := image.Topic(name.Sibling(queue).Topic())
 		switch link := (routing.Link{From: q.Name, To: name.Sibling(queue), Owner: own.Owner}); {
 		case t == nil:
 		case name.Name == "" && !l.Allows(link):

@@ -115,7 +115,7 @@ func (l *DeadLetters) insist(ctx context.Context, from metadata.TopicPartition, 
 		}
 		leads := l.Leader(from.Topic, from.Partition).Leader == l.Peers.Node()
 		image := l.Image()
-		outdated := image.Topics[next.to.Topic] == nil || image.Version != version && time.Since(began) > time.Minute
+		outdated := image.TopicByID(next.to.Topic) == nil || image.Version != version && time.Since(began) > time.Minute
 		if outdated || !leads || !timers.Sleep(ctx, time.Second) {
 			return err
 		}
@@ -160,7 +160,7 @@ func (l *DeadLetters) write(ctx context.Context, part placedLetters) (written in
 
 // topic returns the dead-letter topic, and creates it if it does not exist.
 func (l *DeadLetters) topic(ctx context.Context, name string) (*metadata.Topic, error) {
-	if t := l.Image().TopicsByName[name]; t != nil {
+	if t := l.Image().Topic(name); t != nil {
 		return t, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
@@ -178,7 +178,7 @@ func (l *DeadLetters) topic(ctx context.Context, name string) (*metadata.Topic, 
 	if _, err := l.Control(ctx, req); err != nil {
 		return nil, fmt.Errorf("create dead-letter topic %q: %w", name, err)
 	}
-	t := l.Image().TopicsByName[name]
+	t := l.Image().Topic(name)
 	if t == nil {
 		return nil, fmt.Errorf("dead-letter topic %q: %w", name, kerr.UnknownTopicOrPartition)
 	}

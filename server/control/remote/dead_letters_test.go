@@ -20,9 +20,9 @@ import (
 // lettersTo returns a writer for the topic "dead", whose leader is another node.
 func lettersTo(leader func(batch.Batch) error) *DeadLetters {
 	image := metadata.NewImage()
-	image.TopicsByName["dead"] = &metadata.Topic{
+	image.SetTopic(&metadata.Topic{
 		ID: metadata.TopicID{1}, Name: "dead", Partitions: make([]metadata.Partition, 1),
-	}
+	})
 	var network peertest.Network
 	peer.Handle(network.Node(2), deadLettersService, func(_ context.Context, _ raft.NodeID, req deadLetterRequest) (peer.Errors, error) {
 		return peer.Errors{leader(req.batch)}, nil

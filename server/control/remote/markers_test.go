@@ -36,12 +36,12 @@ type markedCluster struct {
 
 func newMarkedCluster(partitions int) *markedCluster {
 	c := &markedCluster{
-		image:   &metadata.Image{Version: 5, Topics: map[metadata.TopicID]*metadata.Topic{}},
+		image:   metadata.NewImage().Apply(5, nil),
 		leaders: map[metadata.TopicPartition]raft.NodeID{}, really: map[metadata.TopicPartition]raft.NodeID{},
 		down: map[raft.NodeID]bool{}, written: map[metadata.TopicPartition]int{},
 	}
 	topic := &metadata.Topic{ID: metadata.TopicID{1}, Name: "t", Partitions: make([]metadata.Partition, partitions)}
-	c.image.Topics[topic.ID] = topic
+	c.image.SetTopic(topic)
 	for p := range int32(partitions) {
 		tp := metadata.TopicPartition{Topic: topic.ID, Partition: p}
 		c.leaders[tp] = raft.NodeID(1 + p%3)

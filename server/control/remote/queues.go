@@ -111,7 +111,7 @@ func (q *Queues) floors(ctx context.Context, topics map[metadata.TopicID]struct{
 	own, err := q.serve(ctx, q.Peers.Node(), request)
 	add(q.Peers.Node(), own, err)
 	peer.CallEach(ctx, q.Peers, q.brokers(), floorsService, request, add)
-	shards := image.Topics[metadata.CoordinatorTopic]
+	shards := image.TopicByID(metadata.CoordinatorTopic)
 	if shards == nil || len(asked) < len(shards.Partitions) {
 		return nil, fmt.Errorf("%w: only %d shards answered", errShards, len(asked))
 	}

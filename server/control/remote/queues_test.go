@@ -41,9 +41,9 @@ func TestFloorsOfBrokersThatLag(t *testing.T) {
 		image := metadata.NewImage()
 		image.Version = version
 		image.Brokers[other] = metadata.Broker{ID: other}
-		image.Topics[metadata.CoordinatorTopic] = &metadata.Topic{
+		image.SetTopic(&metadata.Topic{
 			ID: metadata.CoordinatorTopic, Partitions: make([]metadata.Partition, 1),
-		}
+		})
 		return func() *metadata.Image { return image }
 	}
 	floors := []coordinator.CommittedFloor{{Topic: metadata.TopicID{1}, Partition: 0, Offset: 5}}

@@ -20,7 +20,7 @@ func TestShareStatesOfANodeThatLags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		topic := &metadata.Topic{ID: metadata.TopicID{1}, Partitions: make([]metadata.Partition, 1)}
 		image := metadata.NewImage()
-		image.Topics[topic.ID] = topic
+		image.SetTopic(topic)
 		var network peertest.Network
 		answers := []shareAnswer{{{Err: kerr.UnknownTopicOrPartition}}, {{Start: 7}}}
 		peer.Handle(network.Node(2), shareStatesService, func(context.Context, raft.NodeID, shareRequest) (answer shareAnswer, _ error) {

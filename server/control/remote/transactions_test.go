@@ -28,9 +28,8 @@ func (noIDs) Await(context.Context) {}
 // and an election.
 func TestAddPartitionsFindsTheCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		image := &metadata.Image{Version: 8, Topics: map[metadata.TopicID]*metadata.Topic{
-			metadata.CoordinatorTopic: {ID: metadata.CoordinatorTopic, Partitions: make([]metadata.Partition, 4)},
-		}}
+		image := metadata.NewImage().Apply(8, nil)
+		image.SetTopic(&metadata.Topic{ID: metadata.CoordinatorTopic, Partitions: make([]metadata.Partition, 4)})
 		host, err := coordinator.New(coordinator.Config{
 			Node: 1, Group: group.DefaultConfig(), Txn: txn.DefaultConfig(),
 			Image: func() *metadata.Image { return image }, ProducerIDs: noIDs{}, CommitTimeout: time.Second,

@@ -55,7 +55,8 @@ func newBrokers(t *testing.T) *brokers {
 	shards := &metadata.Topic{
 		ID: metadata.CoordinatorTopic, Name: metadata.OffsetsTopic, Partitions: make([]metadata.Partition, 3),
 	}
-	b.image.Topics[topicID], b.image.TopicsByName["t"], b.image.Topics[metadata.CoordinatorTopic] = topic, topic, shards
+	b.image.SetTopic(topic)
+	b.image.SetTopic(shards)
 	for node := raft.NodeID(1); node <= 3; node++ {
 		b.image.Brokers[node] = metadata.Broker{ID: node}
 		g := New(Config{

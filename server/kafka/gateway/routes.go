@@ -103,7 +103,7 @@ func (g *Gateway) leader(e parts.Part) raft.NodeID {
 	img := g.config.Image()
 	t := img.TopicByClientID(e.TopicID)
 	if t == nil {
-		t = img.TopicsByName[e.Name]
+		t = img.Topic(e.Name)
 	}
 	if t == nil || e.Partition < 0 || int(e.Partition) >= len(t.Partitions) {
 		return g.config.Node

@@ -158,7 +158,7 @@ func (c *Client) askEverybody(ctx context.Context, req kmsg.Request) (joined kms
 // leaderless says whether a coordinator shard has no leader now, so that its groups would be
 // missing in a list.
 func (c *Client) leaderless() bool {
-	shards := c.gateway.config.Image().Topics[metadata.CoordinatorTopic]
+	shards := c.gateway.config.Image().TopicByID(metadata.CoordinatorTopic)
 	if shards == nil {
 		return false
 	}

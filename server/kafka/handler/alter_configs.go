@@ -19,7 +19,7 @@ func (b *Broker) alterConfigs(ctx context.Context, r *Request, req *kmsg.AlterCo
 	for _, asked := range req.Resources {
 		asked.UnknownTags = kmsg.Tags{} // the controller trusts them
 		if b.Owners != nil && asked.ResourceType == kmsg.ConfigResourceTypeGroupConfig {
-			change := wholeChange(&asked, b.Metadata.Image().GroupConfigs[asked.ResourceName])
+			change := wholeChange(&asked, b.Metadata.Image().GroupConfigs(asked.ResourceName))
 			if err := b.admitGroupChange(ctx, r, change, &asked.UnknownTags); err != nil {
 				fail(&asked, errorCode(err), errorMessage(err))
 				continue

@@ -17,7 +17,7 @@ import (
 
 // placeShards gives all coordinator shards a leader.
 func (w *world) placeShards() {
-	for i := range w.image.Topics[metadata.CoordinatorTopic].Partitions {
+	for i := range w.image.TopicByID(metadata.CoordinatorTopic).Partitions {
 		w.leaders[replicaKey{metadata.CoordinatorTopic, int32(i)}] = raft.Leadership{Leader: 2, Epoch: 4}
 	}
 }
@@ -108,7 +108,7 @@ func TestElectAll(t *testing.T) {
 func (w *world) moving() {
 	w.dead[3] = false
 	w.image.Brokers[4] = metadata.Broker{ID: 4, Host: "b4", Port: 9094}
-	w.image.Topics[idT].Partitions[0] = metadata.Partition{
+	w.image.TopicByID(idT).Partitions[0] = metadata.Partition{
 		Replicas: []raft.NodeID{1, 3, 2, 4}, Adding: []raft.NodeID{3, 4}, Removing: []raft.NodeID{2, 4}, Epoch: 2,
 	}
 }
@@ -117,7 +117,7 @@ func TestListPartitionReassignments(t *testing.T) {
 	w := newWorld(t)
 	w.placeShards()
 	w.moving()
-	w.image.Topics[metadata.CoordinatorTopic].Partitions[5] = metadata.Partition{
+	w.image.TopicByID(metadata.CoordinatorTopic).Partitions[5] = metadata.Partition{
 		Replicas: []raft.NodeID{3, 2, 1}, Adding: []raft.NodeID{3}, Removing: []raft.NodeID{1}, Epoch: 1,
 	}
 	for _, c := range []struct {

@@ -18,7 +18,7 @@ func (b *Broker) createPartitions(ctx context.Context, r *Request, req *kmsg.Cre
 	more := make(map[string]int, len(req.Topics))
 	admitted := req.Topics[:0:0]
 	for _, t := range req.Topics {
-		if known := img.TopicsByName[t.Topic]; known != nil {
+		if known := img.Topic(t.Topic); known != nil {
 			more[t.Topic] = max(int(t.Count)-len(known.Partitions), 0)
 		}
 		if m.admit(more[t.Topic]) {

@@ -11,7 +11,7 @@ import (
 // topic does not visit all groups. The zero value is ready. Safe for concurrent use.
 type deadLetterIndex struct {
 	mu     sync.Mutex          // guards the fields below
-	image  *metadata.Image      // that they describe
+	image  *metadata.Image     // that they describe
 	topics map[string][]string // by group
 	groups map[string][]string // by topic, sorted
 	// routed has the groups with a dead-letter exchange. Other names than their own decide on their topics.
@@ -53,7 +53,7 @@ func (x *deadLetterIndex) update(r *metadata.Resolver, img *metadata.Image) (loo
 	for _, group := range names {
 		var topics []string
 		delete(x.routed, group)
-		if img.GroupConfigs[group] != nil {
+		if img.GroupConfigs(group) != nil {
 			topics = r.DeadLetterTopics(img, group)
 			if _, _, ok := img.Routing.Queue(group).DeadLetterExchange(); ok {
 				x.routed[group] = struct{}{}

@@ -97,7 +97,7 @@ func (b *Broker) admitDeletedGroup(r *Request, topic, group string, own bool) er
 func deletedPartitions(img *metadata.Image, name *string, id metadata.TopicID) int {
 	t := img.TopicByClientID(id)
 	if name != nil {
-		t = img.TopicsByName[*name]
+		t = img.Topic(*name)
 	}
 	if t == nil {
 		return 0

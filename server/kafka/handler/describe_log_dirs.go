@@ -60,7 +60,7 @@ func (b *Broker) addTotalSizes(img *metadata.Image, topics []kmsg.DescribeLogDir
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if bytes, ok := b.ArchiveOnly(img.TopicsByName[t.Topic].ID, p.Partition); ok {
+			if bytes, ok := b.ArchiveOnly(img.Topic(t.Topic).ID, p.Partition); ok {
 				protocol.SetCountTag(&p.UnknownTags, tagged.TotalSize, p.Size+bytes)
 			}
 		}

@@ -32,7 +32,7 @@ func (b *Broker) describeShareGroupOffsets(ctx context.Context, r *Request) Repl
 		})
 		switch {
 		case len(topics) == 0 || g.ErrorCode != 0:
-		case img.GroupConfigs[g.GroupID][metadata.ConfigDeadLetterTopic] != "":
+		case img.GroupConfigs(g.GroupID)[metadata.ConfigDeadLetterTopic] != "":
 			g.UnknownTags.Set(tagged.DeadLetterTopic, []byte(topics[0]))
 		default:
 			g.UnknownTags.Set(tagged.ExchangeTargets, []byte(strings.Join(topics, " ")))

@@ -39,7 +39,7 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *Request, req *kms
 		if req.Cursor != nil && req.Cursor.Topic == name {
 			first = req.Cursor.Partition
 		}
-		t := img.TopicsByName[name]
+		t := img.Topic(name)
 		if t == nil {
 			// A missing topic is not counted, because it has no partitions.
 			resp.Topics = append(resp.Topics, noTopic(name, missing(name), topicOperations))

@@ -56,7 +56,7 @@ func localRequest(request kmsg.Request) directRequest {
 func (d *Dispatcher) Leaders(caller access.Caller, topic string) (l queueing.Leaders, ok bool) {
 	b, r := d.broker, Request{Caller: caller}
 	img := b.Metadata.Image()
-	t := img.TopicsByName[topic]
+	t := img.Topic(topic)
 	r.renewRights(b)
 	if t == nil || b.isolated() || !r.Rights.May(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic) {
 		return l, false

@@ -72,7 +72,7 @@ func (b *Broker) elect(
 	var due []metadata.TopicPartition
 	var keys []electionKey
 	for _, rt := range wanted {
-		t := img.TopicsByName[rt.Topic]
+		t := img.Topic(rt.Topic)
 		for _, number := range rt.Partitions {
 			key := electionKey{rt.Topic, number}
 			if _, twice := outcomes[key]; twice {

@@ -130,7 +130,7 @@ func newWorld(t testing.TB) *world {
 	for i := range shards.Partitions {
 		shards.Partitions[i].Replicas = []raft.NodeID{2, 1}
 	}
-	w.image.Topics[metadata.CoordinatorTopic], w.image.TopicsByName[metadata.OffsetsTopic] = shards, shards
+	w.image.SetTopic(shards)
 	w.leaders[replicaKey{metadata.CoordinatorTopic, 7}] = raft.Leadership{Leader: 2, Epoch: 4}
 	w.broker = &Broker{
 		Node: 1, Metadata: w, Controller: w, Coordinator: w, ProducerIDs: w, Markers: w, Partitions: w,
@@ -155,7 +155,7 @@ func (w *world) addTopic(name string, id metadata.TopicID, partitions int32, lea
 			w.replicas[key] = &fakeReplica{waiters: make(map[*fakeWaiter]bool)}
 		}
 	}
-	w.image.Topics[id], w.image.TopicsByName[name] = topic, topic
+	w.image.SetTopic(topic)
 }
 
 func (w *world) Image() *metadata.Image { return w.image }

@@ -40,7 +40,7 @@ func defaultFetchSessionLimits(sessions int) fetchSessionLimits {
 
 // fetchPartition is one partition that a fetch reads.
 type fetchPartition struct {
-	name               string          // up to version 12
+	name               string           // up to version 12
 	id                 metadata.TopicID // from version 13
 	partition          int32
 	offset             int64
@@ -85,7 +85,7 @@ type sessionPartition struct {
 	changes *atomic.Uint64
 	seen    uint64
 	topicID metadata.TopicID // that changes belongs to
-	moved   bool            // the client has sent another offset since
+	moved   bool             // the client has sent another offset since
 
 	knownAs string // the topic's name at the last fetch that found it
 }
@@ -97,7 +97,7 @@ func (p *sessionPartition) find(img *metadata.Image, version int16, rights *acce
 	switch {
 	case err == nil:
 		p.knownAs = t.Name
-	case errors.Is(err, kerr.UnknownTopicID) && img.TopicsByName[p.knownAs] != nil &&
+	case errors.Is(err, kerr.UnknownTopicID) && img.Topic(p.knownAs) != nil &&
 		rights.May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, p.knownAs):
 		return nil, kerr.InconsistentTopicID
 	}

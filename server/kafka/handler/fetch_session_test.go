@@ -252,7 +252,7 @@ func TestSessionTopicRecreated(t *testing.T) {
 	w := newWorld(t)
 	byName := sessionFetch(w, 12, 0, initialEpoch, t0).SessionID
 	byID := sessionFetch(w, 13, 0, initialEpoch, t0).SessionID
-	delete(w.image.Topics, idT)
+	w.image.DeleteTopic(w.image.TopicByID(idT))
 	w.addTopic("t", metadata.TopicID{42}, 1, 1)
 	w.image.Version++
 	w.replica(metadata.TopicID{42}, 0).commit(records(1))

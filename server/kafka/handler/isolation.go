@@ -177,7 +177,7 @@ const shardTimeout = 2 * time.Second
 // shardsLed says whether every coordinator shard has a leader.
 func (b *Broker) shardsLed() bool {
 	img := b.Metadata.Image()
-	shards := img.Topics[metadata.CoordinatorTopic]
+	shards := img.TopicByID(metadata.CoordinatorTopic)
 	if shards == nil {
 		return true // the cluster is being created, and has no groups yet
 	}

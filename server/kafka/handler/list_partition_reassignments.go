@@ -22,7 +22,7 @@ func (b *Broker) listPartitionReassignments(_ context.Context, _ *Request, req *
 		return resp
 	}
 	for _, rt := range req.Topics {
-		if t := img.TopicsByName[rt.Topic]; t != nil {
+		if t := img.Topic(rt.Topic); t != nil {
 			resp.Topics = appendReassignments(resp.Topics, t, rt.Partitions)
 		}
 	}

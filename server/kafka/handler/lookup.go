@@ -12,7 +12,7 @@ import (
 
 // topicNamed returns a topic by name, or UnknownTopicOrPartition.
 func topicNamed(img *metadata.Image, name string) (*metadata.Topic, error) {
-	if t := img.TopicsByName[name]; t != nil {
+	if t := img.Topic(name); t != nil {
 		return t, nil
 	}
 	return nil, kerr.UnknownTopicOrPartition

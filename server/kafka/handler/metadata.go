@@ -45,7 +45,7 @@ func asksForAll(req *kmsg.MetadataRequest) bool {
 // mayDeny says whether the answer would tell the client that some topic does not exist.
 func mayDeny(img *metadata.Image, req *kmsg.MetadataRequest) bool {
 	return asksForAll(req) || slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool {
-		return img.TopicByClientID(t.TopicID) == nil && (t.Topic == nil || img.TopicsByName[*t.Topic] == nil)
+		return img.TopicByClientID(t.TopicID) == nil && (t.Topic == nil || img.Topic(*t.Topic) == nil)
 	})
 }
 
@@ -76,7 +76,7 @@ func (b *Broker) describeTopics(
 		resp.AuthorizedOperations = clusterOperations
 	}
 	if asksForAll(req) {
-		resp.Topics = make([]kmsg.MetadataResponseTopic, 0, len(img.TopicsByName))
+		resp.Topics = make([]kmsg.MetadataResponseTopic, 0, img.TopicCount())
 		for _, t := range img.SortedTopics() {
 			resp.Topics = append(resp.Topics, b.metadataTopic(img, t, req))
 		}
@@ -264,7 +264,7 @@ func (b *Broker) createMissing(ctx context.Context, r *Request, topics []kmsg.Me
 	asked := make(map[string]bool)
 	failed := make(map[string]error)
 	for _, t := range topics {
-		if t.Topic == nil || asked[*t.Topic] || img.TopicsByName[*t.Topic] != nil ||
+		if t.Topic == nil || asked[*t.Topic] || img.Topic(*t.Topic) != nil ||
 			metadata.ValidateTopicName(*t.Topic) != nil ||
 			metadata.ReservedTopic(*t.Topic) { // tools ask for these, and they would always be empty
 			continue

@@ -73,8 +73,7 @@ func TestMetadataHurriesNamedPartitionsWithoutALeader(t *testing.T) {
 	w := newWorld(t)
 	var hurried []replicaKey
 	w.broker.Hurry = func(topic metadata.TopicID, partition int32) {
-		hurried =
-			append(hurried, replicaKey{topic, partition})
+		hurried = append(hurried, replicaKey{topic, partition})
 	}
 	all := metadataOf(12)
 	all.Topics = nil
@@ -90,7 +89,7 @@ func TestMetadataHurriesNamedPartitionsWithoutALeader(t *testing.T) {
 func TestMetadataLeavesOutReplicasOutOfService(t *testing.T) {
 	w := newWorld(t)
 	w.aside = map[raft.NodeID]bool{2: true}
-	p := w.broker.metadataPartition(w.Image(), w.Image().TopicsByName["t"], 1)
+	p := w.broker.metadataPartition(w.Image(), w.Image().Topic("t"), 1)
 	if fmt.Sprint(p.Replicas, p.ISR, p.OfflineReplicas) != "[1 2] [1] [2]" || p.Leader != 1 || p.ErrorCode != 0 {
 		t.Errorf("%+v", p)
 	}
@@ -100,7 +99,7 @@ func TestMetadataLeavesOutReplicasOutOfService(t *testing.T) {
 func TestMetadataLeavesOutReplicasThatAreBehind(t *testing.T) {
 	w := newWorld(t)
 	w.behind = map[raft.NodeID]bool{1: true, 2: true} // the leader is never behind
-	p := w.broker.metadataPartition(w.Image(), w.Image().TopicsByName["t"], 1)
+	p := w.broker.metadataPartition(w.Image(), w.Image().Topic("t"), 1)
 	if fmt.Sprint(p.Replicas, p.ISR, p.OfflineReplicas) != "[1 2] [1] []" || p.Leader != 1 {
 		t.Errorf("%+v", p)
 	}

@@ -22,7 +22,7 @@ func markMirrors(img *metadata.Image, req *kmsg.MetadataRequest, topics []kmsg.M
 	}
 	for i := range topics {
 		if mt := &topics[i]; mt.ErrorCode == 0 {
-			if t := mirroring.FromConfigs(img.TopicsByName[*mt.Topic].Configs); t != nil {
+			if t := mirroring.FromConfigs(img.Topic(*mt.Topic).Configs); t != nil {
 				mirroring.SetTopic(&mt.UnknownTags, *t)
 			}
 		}
@@ -68,7 +68,7 @@ func (b *Broker) addMirrorStates(img *metadata.Image, req *kmsg.ListOffsetsReque
 		return
 	}
 	for _, st := range resp.Topics {
-		t := img.TopicsByName[st.Topic]
+		t := img.Topic(st.Topic)
 		if t == nil || t.Configs[mirroring.ConfigSource] == "" {
 			continue
 		}

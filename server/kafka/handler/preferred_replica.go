@@ -57,7 +57,8 @@ func (f *fetching) guideToLeader(img *metadata.Image, r *fetched, got partition.
 	case code == kerr.OffsetOutOfRange.Code:
 		// The offsets tell a consumer whose records are deleted from one that is ahead (KIP-392).
 		r.response.LogStartOffset, r.response.HighWatermark = int64(got.LogStartOffset), int64(got.HighWatermark)
-	case code == kerr.NotLeaderForPartition.Code && !slices.Contains(img.Topics[r.topicID].Partitions[number].Replicas, node):
+	case code == kerr.NotLeaderForPartition.Code &&
+		!slices.Contains(img.TopicByID(r.topicID).Partitions[number].Replicas, node):
 		// In Kafka the removal of a replica begins a leader epoch, which takes consumers back to
 		// the leader. Here the epoch stays.
 		if leader := f.broker.Metadata.Leader(r.topicID, number).Leader; leader != node {

@@ -33,10 +33,13 @@ func TestPreferredReadReplica(t *testing.T) {
 		{"behind, but it has the offset", 18, "r2", false, func(w *world) { w.replica(idT, 0).behind = 2 }, 2},
 		{"behind the offset", 18, "r2", false, func(w *world) { w.replica(idT, 0).behind = 3 }, -1},
 		{"a queue that goes without use", 18, "r2", false, func(w *world) {
-			name := routing.Name{VHost: routing.DefaultVHost, Name: w.image.Topics[idT].Name}
+			name := routing.Name{VHost: routing.DefaultVHost, Name: w.image.TopicByID(idT).Name}
 			w.image.Routing = w.image.Routing.Apply(routing.Change{Entry: &routing.Queue{Name: name, AutoDelete: true}})
 		}, -1},
-		{"yet to be filled", 18, "r2", false, func(w *world) { w.image.Topics[idT].Partitions[0].Adding = []raft.NodeID{2} }, -1},
+		{
+			"yet to be filled", 18, "r2", false,
+			func(w *world) { w.image.TopicByID(idT).Partitions[0].Adding = []raft.NodeID{2} }, -1,
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -107,7 +110,7 @@ func TestRemovedReplicaPrefersTheLeader(t *testing.T) {
 	for want, replicas := range map[int32][]raft.NodeID{2: {2}, -1: {2, 1}} {
 		w := newWorld(t)
 		w.broker.RackAware = true
-		w.image.Topics[idT].Partitions[0].Replicas = replicas
+		w.image.TopicByID(idT).Partitions[0].Replicas = replicas
 		w.leaders[replicaKey{idT, 0}] = raft.Leadership{Leader: 2, Epoch: 1}
 		w.replica(idT, 0).fetchErr = kerr.NotLeaderForPartition
 		req := fetchFrom(18, t0)

@@ -73,7 +73,7 @@ func rightsToA(kinds ...kmsg.ACLResourceType) *access.Rights {
 		topic := &metadata.Topic{
 			ID: metadata.TopicID{byte(10 + i)}, Name: name, Partitions: make([]metadata.Partition, 3),
 		}
-		img.Topics[topic.ID], img.TopicsByName[name] = topic, topic
+		img.SetTopic(topic)
 	}
 	return new(access.Cache).Rights(access.Caller{Principal: acl.User("u"), Host: "/127.0.0.1"}, &acl.Authorizer{Bindings: set}, img)
 }

@@ -156,7 +156,7 @@ func TestShareFetchAsksPartitions(t *testing.T) {
 	if resp.AcquisitionLockTimeoutMillis != 90_000 {
 		t.Errorf("locked for %d ms", resp.AcquisitionLockTimeoutMillis)
 	}
-	w.image.GroupConfigs["g"] = map[string]string{"share.record.lock.duration.ms": "5000"}
+	w.image.SetGroupConfigs("g", map[string]string{"share.record.lock.duration.ms": "5000"})
 	if resp := w.shares(sharesFrom("m", 1), "t1 1-1 2-3 4-5"); resp.AcquisitionLockTimeoutMillis != 5000 {
 		t.Errorf("group's lock: %d ms", resp.AcquisitionLockTimeoutMillis)
 	}
@@ -219,8 +219,10 @@ func TestShareFetchRefuses(t *testing.T) {
 		want   *kerr.Error
 	}{
 		{"nothing", func(*world, *kmsg.ShareFetchRequest) {}, nil},
-		{"feature is off", func(w *world, _ *kmsg.ShareFetchRequest) { w.image.Features[metadata.FeatureShare] = 0 },
-			kerr.UnsupportedVersion},
+		{
+			"feature is off", func(w *world, _ *kmsg.ShareFetchRequest) { w.image.Features[metadata.FeatureShare] = 0 },
+			kerr.UnsupportedVersion,
+		},
 		{"no group", func(_ *world, r *kmsg.ShareFetchRequest) { r.GroupID = nil }, kerr.InvalidRequest},
 		{"longest group", func(_ *world, r *kmsg.ShareFetchRequest) { r.GroupID = member(protocol.MaxString, "") }, nil},
 		{"no member", func(_ *world, r *kmsg.ShareFetchRequest) { r.MemberID = nil }, kerr.InvalidRequest},
@@ -442,7 +444,7 @@ func TestShareFetchQuota(t *testing.T) {
 // An internal topic never has records to acquire.
 func TestShareFetchInternalTopic(t *testing.T) {
 	w := newWorld(t)
-	offsets := from{id: w.image.TopicsByName[metadata.OffsetsTopic].ClientID(), partition: 7}
+	offsets := from{id: w.image.Topic(metadata.OffsetsTopic).ClientID(), partition: 7}
 	w.shares(sharesFrom("m", 0, offsets), "7 NOT_LEADER_FOR_PARTITION leader 2/4")
 	w.leaders[replicaKey{metadata.CoordinatorTopic, 7}] = raft.Leadership{Leader: 1, Epoch: 5}
 	w.shares(sharesFrom("m", 1), "7")

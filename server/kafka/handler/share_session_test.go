@@ -86,8 +86,7 @@ func TestShareSessionPartitions(t *testing.T) {
 	}
 	// A topic that is deleted and created again has another id.
 	w.replica(idT, 0).commit(records(1))
-	delete(w.image.Topics, idT)
-	delete(w.image.TopicsByName, "t")
+	w.image.DeleteTopic(w.image.TopicByID(idT))
 	w.shares(sharesFrom("m", 7), "t0 UNKNOWN_TOPIC_ID, t1 UNKNOWN_TOPIC_ID")
 	w.shares(sharesFrom("m", -1), "")
 }

@@ -58,7 +58,7 @@ func newFakeBroker() *fakeBroker {
 	}
 	b.image.Features = map[string]int16{metadata.FeatureShare: 1}
 	t := &metadata.Topic{ID: topicT, Name: "t", Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}}}
-	b.image.Topics[topicT], b.image.TopicsByName["t"] = t, t
+	b.image.SetTopic(t)
 	b.image.Brokers[1] = metadata.Broker{ID: 1, Host: "localhost", Port: 9092}
 	return b
 }

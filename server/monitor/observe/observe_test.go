@@ -45,7 +45,7 @@ func newQueue(t *testing.T, files *log.OpenFiles) (*partition.Manager, *partitio
 		ID: metadata.TopicID{7}, Name: queue, Partitions: []metadata.Partition{{Replicas: []raft.NodeID{1}}},
 		Configs: map[string]string{"cleanup.policy": "ack", "internal.segment.bytes": "1024"},
 	}
-	image.Topics[topic.ID], image.TopicsByName[topic.Name] = topic, topic
+	image.SetTopic(topic)
 	m.Sync(image)
 	time.Sleep(time.Minute)
 	p, err := m.Get(topic.ID, 0)

@@ -37,7 +37,7 @@ func (n *Node) Health() protocol.Health {
 	replicas := n.replicaCounts()
 	h.Partitions = protocol.PartitionHealth{Leaderless: replicas.Leaderless, UnderReplicated: replicas.UnderReplicated}
 	image := n.image()
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		if !isExclusive(image, t) {
 			h.Partitions.All += len(t.Partitions)
 		}

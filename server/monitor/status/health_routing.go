@@ -107,7 +107,7 @@ func deadEnd(image *metadata.Image, entry routing.Entry, to routing.Name) string
 	}
 	q, _ := entry.(*routing.Queue)
 	if exchange, _, ok := q.DeadLetterExchange(); ok && exchange.Name == "" {
-		if image.TopicsByName[to.Topic()] == nil {
+		if image.Topic(to.Topic()) == nil {
 			return fmt.Sprintf("queue '%s' does not exist", to.Name)
 		}
 		return ""

@@ -42,7 +42,7 @@ func (n *Node) Workers(groups map[string]bool) []history.Visit {
 	image, all := n.image(), n.config.Requests.Workers(groups)
 	for _, c := range n.config.AMQP.Connections() {
 		for i, consumer := range c.Consumers {
-			if t := image.TopicsByName[consumer.Topic]; t != nil && groups[t.Name] {
+			if t := image.Topic(consumer.Topic); t != nil && groups[t.Name] {
 				all = append(all, history.Visit{
 					Group: t.Name, Topic: t.ID, Member: fmt.Sprint(n.id, "/", c.Address, "/", i),
 					Client: cmp.Or(c.Name, c.Product, c.Caller.ClientID), Host: c.Caller.Host,

@@ -141,7 +141,7 @@ func (n *Node) replicaCounts() metrics.Replicas {
 // leaderless counts the partitions without a leader, by topic.
 func (n *Node) leaderless() map[string]int {
 	byTopic, image := map[string]int{}, n.image()
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		for p := range t.Partitions {
 			if !n.config.Leaders.HasLeader(raft.GroupID{Topic: t.ID, Partition: int32(p)}) && !isExclusive(image, t) {
 				byTopic[t.Name]++

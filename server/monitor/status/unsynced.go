@@ -15,7 +15,7 @@ import (
 // In Kafka, flush.messages adds fsyncs. So a user who has copied it from there may not know its effect here.
 func (n *Node) unsyncedTopics(image *metadata.Image) (names []string) {
 	byDefault := n.config.Resolver.BrokerValue(image, "log.flush.interval.messages") != "1"
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		if _, own := t.Configs["flush.messages"]; !own && !byDefault || t.Internal() {
 			continue
 		}

@@ -15,7 +15,7 @@ func TestTopicsWithoutFsyncAreNamed(t *testing.T) {
 		if i > 0 {
 			topic.Configs = map[string]string{"flush.messages": name}
 		}
-		image.Topics[topic.ID] = topic
+		image.SetTopic(topic)
 	}
 	for setting, want := range map[int64]string{1: "10000", 2: "10000, default"} {
 		c := config.Default()

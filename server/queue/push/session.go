@@ -182,7 +182,7 @@ func (s *Session) Abandon(l Lock) {
 }
 
 // Deleted says whether the session's topic was deleted. It needs no lock.
-func (s *Session) Deleted() bool { return s.service.Image().Topics[s.Topic.ID] == nil }
+func (s *Session) Deleted() bool { return s.service.Image().TopicByID(s.Topic.ID) == nil }
 
 // detach makes the session attach again.
 func (s *Session) detach() {

@@ -61,7 +61,7 @@ func newWorld(t *testing.T) *world {
 		nodes: map[raft.NodeID]*node{}, refuses: map[raft.NodeID]bool{}, calls: map[uint8]int{},
 	}
 	w.must(err)
-	w.image.Topics[w.topic.ID] = w.topic
+	w.image.SetTopic(w.topic)
 	logger := slog.New(slog.DiscardHandler)
 	w.engine = delivery.New(t.Context(), delivery.Config{
 		Topic: group, Log: w, IsQueue: func() bool { return true }, Delay: func() time.Duration { return 0 },
@@ -199,7 +199,8 @@ func (w *world) AdmitPush(access.Caller, string, string, metadata.TopicID) (_ in
 	return 1 << 20, wait, err
 }
 
-func (w *world) ChargePush(access.Caller, string, metadata.TopicPartition, []share.Acquisition, int) {}
+func (w *world) ChargePush(access.Caller, string, metadata.TopicPartition, []share.Acquisition, int) {
+}
 
 // client is a Consumer with a prefetch count.
 type client struct {

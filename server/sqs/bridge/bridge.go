@@ -75,7 +75,7 @@ func (b *Bridge) Length(
 	ctx context.Context, by access.Caller, name string,
 ) (ready, inFlight, delayed int64, _ error) {
 	image, rights := b.config.Machine.Image(), b.config.Rights(by)
-	t := image.TopicsByName[name]
+	t := image.Topic(name)
 	if t == nil {
 		return 0, 0, 0, &queue.NotFoundError{Queue: name}
 	}
@@ -93,7 +93,7 @@ func (b *Bridge) Length(
 
 // Receiving implements sqs.Config.Receiving. Only a caller who may receive counts as a worker.
 func (b *Bridge) Receiving(caller access.Caller, name string, wait time.Duration) {
-	t, rights := b.config.Machine.Image().TopicsByName[name], b.config.Rights(caller)
+	t, rights := b.config.Machine.Image().Topic(name), b.config.Rights(caller)
 	if t == nil || !rights.May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, name) ||
 		!rights.May(kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, name) {
 		return

@@ -36,12 +36,11 @@ func (q *queueNames) all(image *metadata.Image) []string {
 	defer q.mu.Unlock()
 	if q.listed != image {
 		q.listed, q.names = image, nil
-		for name := range image.TopicsByName {
+		for name := range image.TopicsByName() {
 			if q.resolver.IsQueue(image, name) {
 				q.names = append(q.names, name)
 			}
 		}
-		slices.Sort(q.names)
 	}
 	return q.names
 }

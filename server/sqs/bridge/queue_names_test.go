@@ -17,9 +17,9 @@ func TestQueueNames(t *testing.T) {
 	add := func(name, policy string) {
 		changed := *image
 		image = &changed
-		image.TopicsByName[name] = &metadata.Topic{
+		image.SetTopic(&metadata.Topic{
 			ID: metadata.TopicID{9, name[0]}, Name: name, Configs: map[string]string{"cleanup.policy": policy},
-		}
+		})
 	}
 	add("pay", "ack")
 	add("other", "ack,delete")

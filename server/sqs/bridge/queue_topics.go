@@ -22,7 +22,7 @@ type queueTopics struct {
 // find returns the topic of a queue.
 func (q *queueTopics) find(name string) (sqs.Topic, bool) {
 	image := q.machine.Image()
-	if t := image.TopicsByName[name]; t != nil {
+	if t := image.Topic(name); t != nil {
 		return q.topic(image, t)
 	}
 	return sqs.Topic{}, false
@@ -44,7 +44,7 @@ func (q *queueTopics) topic(image *metadata.Image, t *metadata.Topic) (found sqs
 		return sqs.Topic{}, false
 	}
 	found = sqs.Topic{ID: t.ID, Extras: sqs.ParseExtras(t.Configs[sqs.ConfigExtras]), Delays: c.DelayMs > 0, Content: c.DeduplicateContent}
-	found.Deduplicates, found.Lock = c.DeduplicateIDs, image.GroupConfigs[t.Name][queue.ConfigVisibility]
+	found.Deduplicates, found.Lock = c.DeduplicateIDs, image.GroupConfigs(t.Name)[queue.ConfigVisibility]
 	q.found[t.Name] = found
 	return found, true
 }

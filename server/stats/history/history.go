@@ -197,7 +197,7 @@ func (n *Node) Answer(ctx context.Context, q queueing.ActivityRequest) *queueing
 func keysOf(image *metadata.Image, s queueing.Subject) (keys []key) {
 	id := digestOf(s.Group)
 	for _, name := range distinct.Of(s.Topics) {
-		t := image.TopicsByName[name]
+		t := image.Topic(name)
 		if t == nil || t.Protected() {
 			return nil
 		}

@@ -58,8 +58,8 @@ type topicReport struct {
 
 // join adds up the reports of the nodes. A series that lacks a partition is unknown.
 func join(image *metadata.Image, guard *bounds.Guard, reports []report) *round {
-	r := &round{readings: make(map[key]reading, len(image.Topics)), complete: hasAllGroups(image, reports)}
-	leaders := make(map[metadata.TopicPartition]*partitionReport, len(image.Topics))
+	r := &round{readings: make(map[key]reading, image.TopicCount()), complete: hasAllGroups(image, reports)}
+	leaders := make(map[metadata.TopicPartition]*partitionReport, image.TopicCount())
 	for _, node := range reports {
 		for i, p := range node.partitions {
 			if other := leaders[p.TopicPartition]; other == nil || other.epoch < p.epoch {
@@ -67,8 +67,8 @@ func join(image *metadata.Image, guard *bounds.Guard, reports []report) *round {
 			}
 		}
 	}
-	topics := make(map[metadata.TopicID]topicReport, len(image.Topics))
-	for id, t := range image.Topics {
+	topics := make(map[metadata.TopicID]topicReport, image.TopicCount())
+	for id, t := range image.Topics() {
 		if t.Protected() {
 			continue
 		}
@@ -109,7 +109,7 @@ func hasAllGroups(image *metadata.Image, reports []report) bool {
 			return false
 		}
 	}
-	shards := image.Topics[metadata.CoordinatorTopic]
+	shards := image.TopicByID(metadata.CoordinatorTopic)
 	return shards != nil && len(led) == len(shards.Partitions)
 }
 
@@ -169,7 +169,7 @@ func (r *round) follow(s *store, image *metadata.Image) {
 	r.previous = s.last()
 	missing := int64(column{complete: r.complete}.missing())
 	for k, one := range s.series {
-		if _, ok := r.readings[k]; !ok && image.Topics[k.topic] != nil && one.measured() {
+		if _, ok := r.readings[k]; !ok && image.TopicByID(k.topic) != nil && one.measured() {
 			r.readings[k] = reading{end: missing, user: one.last.user}
 		}
 	}

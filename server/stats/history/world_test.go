@@ -44,19 +44,19 @@ type fakePartition struct {
 func addTopic(image *metadata.Image, name string, number, partitions int) metadata.TopicID {
 	t := &metadata.Topic{ID: metadata.TopicID{7}, Name: name, Partitions: make([]metadata.Partition, partitions)}
 	binary.BigEndian.PutUint32(t.ID[1:], uint32(number))
-	if old := image.TopicsByName[name]; old != nil {
-		delete(image.Topics, old.ID)
+	if old := image.Topic(name); old != nil {
+		image.DeleteTopic(old)
 	}
-	image.Topics[t.ID], image.TopicsByName[name] = t, t
+	image.SetTopic(t)
 	return t.ID
 }
 
 func newImage() *metadata.Image {
 	image := metadata.NewImage()
 	image.Brokers = map[raft.NodeID]metadata.Broker{1: {ID: 1}, 2: {ID: 2}, 3: {ID: 3}}
-	image.Topics[metadata.CoordinatorTopic] = &metadata.Topic{
+	image.SetTopic(&metadata.Topic{
 		ID: metadata.CoordinatorTopic, Partitions: make([]metadata.Partition, 1),
-	}
+	})
 	return image
 }
 
@@ -81,7 +81,7 @@ func (w *world) lock() func() {
 	return w.mu.Unlock
 }
 
-func (w *world) topic() metadata.TopicID { return w.image.TopicsByName["t"].ID }
+func (w *world) topic() metadata.TopicID { return w.image.Topic("t").ID }
 
 func (w *world) start(id raft.NodeID) {
 	n := New(Config{

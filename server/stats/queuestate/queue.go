@@ -59,7 +59,7 @@ func (s *Service) appendQuestions(all []question, image *metadata.Image, own *me
 	}
 	add(own, question{group: own.Name, orOthers: true})
 	for name := range image.Subscriptions(own.Name) {
-		if t := image.TopicsByName[name]; t != nil && routing.SeesTopic(o.Rights, name) {
+		if t := image.Topic(name); t != nil && routing.SeesTopic(o.Rights, name) {
 			add(t, question{group: own.Name})
 		}
 	}

@@ -151,7 +151,7 @@ func warnOfNamesakes(ctx context.Context, std *cli.Streams, q *backup.Request, p
 	found, err := reader.Candidates(ctx, q.Topics, from, to, plan.Point)
 	for _, name := range q.Topics {
 		for _, c := range found.Named(name) {
-			if c.ID != plan.Image.TopicsByName[name].ID && c.Deleted > 0 {
+			if c.ID != plan.Image.Topic(name).ID && c.Deleted > 0 {
 				cli.Warnf(std, "took the topic %s that existed at %s. Another one of that name was deleted: "+
 					"--at %s takes it",
 					name, backup.FormatTime(plan.Point), backup.FormatTime(c.Last))

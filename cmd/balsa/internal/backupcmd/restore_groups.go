@@ -32,7 +32,7 @@ type restoredGroup struct {
 // configs before it has a state.
 func (w *wanted) groupNames() []string {
 	names := w.contents.groups
-	if isQueue(w.old) && w.image.GroupConfigs[w.old.Name] != nil && !slices.Contains(names, w.old.Name) {
+	if isQueue(w.old) && w.image.GroupConfigs(w.old.Name) != nil && !slices.Contains(names, w.old.Name) {
 		return append(slices.Clone(names), w.old.Name)
 	}
 	return names
@@ -71,7 +71,7 @@ func (r *topicRestore) planGroups(ctx context.Context, w *wanted) error {
 // comesBack reports whether a group is to read the new topic. The group of another queue does so
 // only if both have their old names: its workers must not get the messages of a copy.
 func (r *topicRestore) comesBack(ctx context.Context, w *wanted, group string) (bool, error) {
-	if group == w.old.Name || !isQueue(w.image.TopicsByName[group]) {
+	if group == w.old.Name || !isQueue(w.image.Topic(group)) {
 		return true, nil
 	}
 	subscriber, err := r.topicID(ctx, group)
@@ -91,7 +91,7 @@ func isRule(config string) bool {
 // rulesOf returns the configs that a group had for the old topic, as the new topic needs them.
 func (w *wanted) rulesOf(group string) map[string]string {
 	rules := map[string]string{}
-	for name, value := range w.image.GroupConfigs[group] {
+	for name, value := range w.image.GroupConfigs(group) {
 		if name == metadata.ShareFilterPrefix+w.old.Name {
 			rules[metadata.ShareFilterPrefix+w.name] = value
 		} else if isRule(name) {
@@ -175,7 +175,7 @@ func (r *topicRestore) isAnother(user acl.Principal) bool {
 // warnOfSubscriptions names the other topics that a queue read. Its position in them is in their
 // logs, not in the queue's.
 func (r *topicRestore) warnOfSubscriptions(w *wanted, own *restoredGroup) {
-	configs := w.image.GroupConfigs[w.old.Name]
+	configs := w.image.GroupConfigs(w.old.Name)
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		topic, isFilter := strings.CutPrefix(name, metadata.ShareFilterPrefix)
 		if isFilter && topic != w.old.Name && own.present[name] == "" && r.restores(topic) == nil {

@@ -16,13 +16,13 @@ import (
 // has them too, or each job would run twice.
 func (r *topicRestore) planSchedules(ctx context.Context, w *wanted) error {
 	w.schedules = map[string]string{}
-	configs := w.image.GroupConfigs[w.old.Name]
+	configs := w.image.GroupConfigs(w.old.Name)
 	if !isQueue(w.old) || len(configs) == 0 {
 		return nil
 	}
 	original, err := r.groupConfigs(ctx, w.old.Name)
 	if kafkaerr.IsDenied(err) {
-		original, err = r.latest.GroupConfigs[w.old.Name], nil
+		original, err = r.latest.GroupConfigs(w.old.Name), nil
 	}
 	if err != nil {
 		return err

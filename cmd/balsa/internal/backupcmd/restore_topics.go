@@ -35,7 +35,7 @@ type topicRestore struct {
 
 	reader *backup.Reader
 	latest *metadata.Image // the newest metadata in the backup
-	topics []*wanted      // in the order of their creation
+	topics []*wanted       // in the order of their creation
 }
 
 // wanted is a topic to bring back.
@@ -131,7 +131,7 @@ func (r *topicRestore) find(ctx context.Context, clusterID *string) (err error) 
 		if w.image, err = r.reader.ImageWith(ctx, &c.Candidate, w.point); err != nil {
 			return err
 		}
-		w.old = w.image.Topics[c.ID]
+		w.old = w.image.TopicByID(c.ID)
 		if w.configs, err = r.withTopicConfigs(w.old.OwnConfigs()); err != nil {
 			return err
 		}
@@ -257,7 +257,7 @@ func (r *topicRestore) checkExpired() error {
 func (r *topicRestore) addDeadLetters(ctx context.Context, w *wanted) error {
 	seen := map[string]bool{"": true}
 	for _, group := range w.groupNames() {
-		name := w.image.GroupConfigs[group][metadata.ConfigDeadLetterTopic]
+		name := w.image.GroupConfigs(group)[metadata.ConfigDeadLetterTopic]
 		if seen[name] || r.restores(name) != nil {
 			continue
 		}
@@ -269,7 +269,7 @@ func (r *topicRestore) addDeadLetters(ctx context.Context, w *wanted) error {
 		if present != (metadata.TopicID{}) {
 			continue
 		}
-		if old := w.image.TopicsByName[name]; old != nil && name == w.old.Name+queueing.DeadLetterSuffix {
+		if old := w.image.Topic(name); old != nil && name == w.old.Name+queueing.DeadLetterSuffix {
 			letters := &wanted{name: name, point: w.point, image: w.image, old: old, configs: map[string]string{}}
 			maps.Copy(letters.configs, old.OwnConfigs())
 			if err := r.create(ctx, letters, true); err == nil {

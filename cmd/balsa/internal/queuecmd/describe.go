@@ -83,7 +83,10 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 // names and values of their configs. Scripts for release 0.4 look for those.
 func withConfigNames(settings []queue.Setting) []queue.Setting {
 	for _, s := range settings {
-		if row := queueing.SettingOf(s.Name); row != nil && row.Listing == queueing.IfSet && row.Argument != "" && !s.Default {
+		if row := queueing.SettingOf(
+			s.Name,
+		); row != nil && row.Listing == queueing.IfSet && row.Argument != "" &&
+			!s.Default {
 			if s.Name = s.Config; s.Value == "unlimited" || s.Value == "none" {
 				s.Value = row.Default
 			}

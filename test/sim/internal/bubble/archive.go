@@ -97,8 +97,8 @@ func (a *archive) countWrites() map[int32]int {
 
 func (a *archive) countRead(n *node, folder string) {
 	id, _ := catalog.ParseTopicFolder(folder)
-	if s := n.server(); s != nil && s.Image().Topics[id] != nil {
-		switch name := s.Image().Topics[id].Name; {
+	if s := n.server(); s != nil && s.Image().TopicByID(id) != nil {
+		switch name := s.Image().TopicByID(id).Name; {
 		case strings.Contains(name, string(plan.Stream)):
 			a.Cover("archive", string(plan.StreamRead))
 		case strings.HasPrefix(name, string(plan.Transactions)):
@@ -167,7 +167,7 @@ func (a *archive) checkStored(l *led.Leader, c *catalog.Catalog, names []string)
 			}
 			continue
 		}
-		if names = a.bucket.Names(); !slices.Contains(names, name) && a.newest().Image().Topics[l.ID.Topic] != nil {
+		if names = a.bucket.Names(); !slices.Contains(names, name) && a.newest().Image().TopicByID(l.ID.Topic) != nil {
 			a.Violate(check.Unarchived, "the catalog of %s lists %s in epoch %d, but the store lacks it", l.Name, name, l.Epoch)
 		}
 	}
@@ -282,7 +282,7 @@ func (a *archive) awaitOrder(ctx context.Context) bool {
 func (a *archive) ofDeletedTopic(image *metadata.Image) string {
 	for _, name := range a.bucket.Names() {
 		if parts := strings.Split(name, "/"); parts[0] == catalog.Root {
-			if id, ok := catalog.ParseTopicFolder(parts[1]); ok && image.Topics[id] == nil {
+			if id, ok := catalog.ParseTopicFolder(parts[1]); ok && image.TopicByID(id) == nil {
 				return fmt.Sprintf("the store keeps %s of a deleted topic", name)
 			}
 		}

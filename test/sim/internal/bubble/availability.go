@@ -68,7 +68,7 @@ func (a *availability) look(image *metadata.Image, now time.Duration) {
 	// A node that starts needs the metadata, whose voters are known only while no node comes or goes.
 	hasMetadata := 2*len(well) > len(members) && len(members) == a.plan.Nodes && len(a.allNodes()) == a.plan.Nodes
 	lacking := map[raft.GroupID]time.Duration{}
-	for _, t := range image.Topics {
+	for _, t := range image.Topics() {
 		for number, p := range t.Partitions {
 			id := raft.GroupID{Topic: t.ID, Partition: int32(number)}
 			voters := slices.DeleteFunc(slices.Clone(p.Replicas), func(n raft.NodeID) bool { return !slices.Contains(well, n) })

@@ -47,7 +47,7 @@ func (c *inSync) look(image *metadata.Image, now time.Duration) {
 	c.version = image.Version
 	c.assigned = map[replica]time.Duration{}
 	for _, w := range c.plan.Work {
-		t := image.TopicsByName[w.Topic]
+		t := image.Topic(w.Topic)
 		for number := 0; t != nil && number < len(t.Partitions); number++ {
 			for _, node := range t.Partitions[number].Replicas {
 				r := replica{raft.GroupID{Topic: t.ID, Partition: int32(number)}, node}

@@ -39,7 +39,7 @@ func (w *World) inspect() {
 		w.Violate(check.Leak, "goroutines outlive their programs:\n%s", leftGoroutines())
 		return
 	}
-	for _, topic := range image.Topics {
+	for _, topic := range image.Topics() {
 		for number, p := range topic.Partitions {
 			id := raft.GroupID{Topic: topic.ID, Partition: int32(number)}
 			if err := w.compareReplicas(id, p.Replicas, ends[id], topic.Configs["cleanup.policy"]); err != nil {
@@ -59,7 +59,10 @@ func (w *World) orphan(image *metadata.Image) string {
 				continue
 			}
 			id, _ := raft.ParseGroupID(dir)
-			if t := image.Topics[id.Topic]; t == nil || !slices.Contains(t.Partitions[id.Partition].Replicas, raft.NodeID(n.id)) {
+			if t := image.TopicByID(
+				id.Topic,
+			); t == nil ||
+				!slices.Contains(t.Partitions[id.Partition].Replicas, raft.NodeID(n.id)) {
 				return fmt.Sprintf("node %d keeps the log %s, which is not assigned to it", n.id, dir)
 			}
 		}

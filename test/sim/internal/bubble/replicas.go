@@ -19,7 +19,7 @@ import (
 // logEnds returns the end of the longest log of each partition.
 func (w *World) logEnds(image *metadata.Image) map[raft.GroupID]int64 {
 	ends, disks := map[raft.GroupID]int64{}, map[raft.NodeID]*vfs.Mem{}
-	for _, topic := range image.Topics {
+	for _, topic := range image.Topics() {
 		for number, p := range topic.Partitions {
 			id := raft.GroupID{Topic: topic.ID, Partition: int32(number)}
 			for _, replica := range p.Replicas {

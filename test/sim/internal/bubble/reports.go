@@ -195,7 +195,7 @@ func (a *archive) checkReport(ctx context.Context, r *report, from storeState, g
 	}
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
 		sends := slices.DeleteFunc(slices.Clone(events), func(e *history.Event) bool { return e.Topic != topic })
-		r.Check(sends, n.partitions(p.Image.TopicsByName[topic]), a.plan.KeepsAll(topic), &found)
+		r.Check(sends, n.partitions(p.Image.Topic(topic)), a.plan.KeepsAll(topic), &found)
 	}
 	a.Cover("archive", string(goal))
 	a.Add(director.Result{Violations: found})
@@ -218,7 +218,7 @@ func (a *archive) restoreTo(ctx context.Context, r *report, from *bucket.Bucket)
 	matters := func(loss error) bool {
 		_, rest, ok := strings.Cut(loss.Error(), "scratch-")
 		number, _, _ := strings.Cut(rest, "-")
-		return !ok || r.image.TopicsByName["scratch-"+number] != nil
+		return !ok || r.image.Topic("scratch-"+number) != nil
 	}
 	if errors.Is(err, backup.ErrIncomplete) && p != nil && !slices.ContainsFunc(p.Losses, matters) {
 		q.Partial = true

@@ -110,7 +110,7 @@ func lastTopic(ctx context.Context, r *backup.Reader, name string) (*metadata.To
 	if err != nil {
 		return nil, 0, err
 	}
-	return image.Topics[last.ID], last.Last, nil
+	return image.TopicByID(last.ID), last.Last, nil
 }
 
 // restoreCluster makes a new cluster from the remains, checks it and stops it. The old cluster has

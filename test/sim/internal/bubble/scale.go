@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -209,7 +210,7 @@ func (w *World) healthy() bool {
 
 // everywhere reports whether a condition holds at each running broker for each partition and shard.
 func (w *World) everywhere(holds func(s *server.Server, t *metadata.Topic, number int32) bool) bool {
-	topics := w.newest().Image().Topics
+	topics := maps.Collect(w.newest().Image().Topics())
 	for _, n := range w.memberNodes() {
 		s := n.server()
 		for _, t := range topics {

@@ -49,7 +49,7 @@ func newSpace(w *World) *space {
 
 func (s *space) look(image *metadata.Image, now time.Duration) {
 	s.steady.look(image, now)
-	shards := image.Topics[metadata.CoordinatorTopic]
+	shards := image.TopicByID(metadata.CoordinatorTopic)
 	for number := 0; shards != nil && number < len(shards.Partitions); number++ {
 		if _, works := s.workingLeader(shards, int32(number), now); !works {
 			s.blocked = now
@@ -60,7 +60,7 @@ func (s *space) look(image *metadata.Image, now time.Duration) {
 	}
 	s.looked = now
 	for _, w := range s.plan.Work {
-		if t := image.TopicsByName[w.Topic]; t != nil && (w.Stays() || w.Has(plan.FarDelays) || w.Has(plan.Exceptions)) {
+		if t := image.Topic(w.Topic); t != nil && (w.Stays() || w.Has(plan.FarDelays) || w.Has(plan.Exceptions)) {
 			s.lookAtQueue(w, t, now)
 		}
 	}

@@ -66,7 +66,7 @@ func (s *steady) look(image *metadata.Image, now time.Duration) {
 		note(&n.harm)
 	}
 	for _, w := range s.plan.Work {
-		t := image.TopicsByName[w.Topic]
+		t := image.Topic(w.Topic)
 		for number := 0; t != nil && (w.Stays() || w.Has(plan.SlowWorkers)) && number < len(t.Partitions); number++ {
 			s.follow(t, int32(number), now)
 		}

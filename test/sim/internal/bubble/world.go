@@ -210,7 +210,7 @@ func (w *World) newest() (newest *server.Server) {
 // topic returns the newest metadata of a topic, or nil.
 func (w *World) topic(name string) *metadata.Topic {
 	if s := w.newest(); s != nil {
-		return s.Image().TopicsByName[name]
+		return s.Image().Topic(name)
 	}
 	return nil
 }
