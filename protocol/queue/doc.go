@@ -13,17 +13,12 @@
 // requests, for workers. A [Pool] is for servers that receive on behalf of many clients.
 //
 // For jobs there are fair queues ([Spec].Fair), per-key limits ([Limit]), priorities ([Priority]),
-// delays of years ([Queues.CheckDelay]) and [Queues.Cancel].
+// delays of years ([Delay]) and [Queues.Cancel].
 //
 // For Kafka's share consumers a broker releases the received messages when the connection ends. For
 // this package balsa's brokers keep them locked until the lock expires; they recognize its members
-// by the prefix of their ids ([DetachedPrefix]). With Kafka's brokers use a Member, in one process.
+// by the prefix of their ids. With Kafka's brokers use a Member, in one process.
 //
 // A Member takes no part in the group's assignment. It fetches from the leaders of all partitions,
 // so a process that starts or ends causes no rebalance.
 package queue
-
-import "balsa/server/queue/share"
-
-// DetachedPrefix begins the ids of members whose locks outlive their connection.
-const DetachedPrefix = share.DetachedPrefix

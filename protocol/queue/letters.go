@@ -17,7 +17,7 @@ import (
 
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
-	"balsa/server/queue/share"
+	"balsa/protocol/rules/queueing"
 )
 
 // letterHeaders begins the names of the headers of a dead letter.
@@ -191,7 +191,7 @@ func (q *Queues) beginsWithLetter(ctx context.Context, queue string) bool {
 		return false
 	}
 	l := ParseDeadLetter(records[0])
-	return l.Topic != "" && l.Reason != share.Expired.String()
+	return l.Topic != "" && l.Reason != queueing.ExpiredReason
 }
 
 // groupsVisible returns an error if the client may not see the configs of one of these groups, which

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"balsa/protocol/rules/queueing"
-	"balsa/server/queue/share"
+	"balsa/protocol/rules/queueing"
 )
 
 // findSources returns the topics whose dead letters a redrive moves. It sets r.foreign.
@@ -47,7 +47,7 @@ func (r *redrive) findSources(ctx context.Context) ([]string, error) {
 // discarded only if the caller names its place, or the queue that has it now.
 func (r *redrive) mustKeep(l *DeadLetter) bool {
 	_, routed := headerOf(l.Record.Headers, queueing.ExchangeHeader)
-	return r.Discard && routed && l.Reason == share.Expired.String() && l.Record.Topic != r.queue && r.Filter.At == nil
+	return r.Discard && routed && l.Reason == queueing.ExpiredReason && l.Record.Topic != r.queue && r.Filter.At == nil
 }
 
 // recipient returns the only group that is to get the message of a dead letter, or "" for all groups.

@@ -1,75 +1,75 @@
 package arch
 
 import (
-	"path"
+	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// layerRow matches the layer and the packages in a row of docs/internals/architecture.md.
-var layerRow = regexp.MustCompile(`(?m)^\| (\d+) \|([^|]+)\|`)
+// treeLine matches a folder and its indentation in the tree of docs/internals/architecture.md.
+var treeLine = regexp.MustCompile(`(?m)^( *)([a-z]+)/ `)
 
-// layers maps each entry of that table to its layer. An entry is a package, or a folder that ends
-// in "/...".
-type layers map[string]int
+// order has the folders of that tree, from top to bottom. A folder stands above its own folders.
+type order []string
 
-func readLayers(t *testing.T) layers {
+func readOrder(t *testing.T) (o order) {
 	t.Helper()
 	page := readFile(t, filepath.Join("..", "..", "docs", "internals", "architecture.md"))
-	l := layers{}
-	for _, row := range layerRow.FindAllStringSubmatch(page, -1) {
-		layer, _ := strconv.Atoi(row[1]) // the expression has matched digits
-		for _, name := range quoted.FindAllStringSubmatch(row[2], -1) {
-			if _, twice := l[name[1]]; twice {
-				t.Errorf("docs/internals/architecture.md lists %s twice", name[1])
-			}
-			l[name[1]] = layer
+	top := ""
+	for _, line := range treeLine.FindAllStringSubmatch(codeBlock.FindString(page), -1) {
+		if line[1] == "" {
+			top = line[2]
+			o = append(o, top)
+		} else {
+			o = append(o, top+"/"+line[2])
 		}
 	}
-	return l
+	return o
 }
 
-// entryOf returns the most specific entry that covers a package, or "".
-func (l layers) entryOf(pkg string) string {
-	if _, listed := l[pkg]; listed {
-		return pkg
+// place returns the line of a package, or -1. The folders of server and protocol each need their own line.
+func (o order) place(pkg string) int {
+	parts := strings.Split(pkg, "/")
+	if len(parts) > 1 && (parts[0] == "server" || parts[0] == "protocol") {
+		return slices.Index(o, parts[0]+"/"+parts[1])
 	}
-	for folder := pkg; folder != "."; folder = path.Dir(folder) {
-		if _, listed := l[folder+"/..."]; listed {
-			return folder + "/..."
+	return slices.Index(o, parts[0])
+}
+
+// allows says whether one package may import another. Package protocol is the base of its folders.
+func (o order) allows(pkg, imported string) bool {
+	if imported == "protocol" || pkg == "protocol" {
+		top, _, _ := strings.Cut(pkg, "/")
+		other, _, _ := strings.Cut(imported, "/")
+		return o.place(top) <= o.place(other)
+	}
+	return o.place(pkg) <= o.place(imported)
+}
+
+func TestTheTreeNamesEachFolder(t *testing.T) {
+	o := readOrder(t)
+	for _, folder := range o {
+		if _, err := os.Stat(filepath.Join("..", "..", folder)); err != nil {
+			t.Errorf("docs/internals/architecture.md lists %s: %v", folder, err)
 		}
 	}
-	return ""
-}
-
-func TestListedPackagesExist(t *testing.T) {
-	l, used := readLayers(t), map[string]bool{}
-	for _, s := range load(t) {
-		used[l.entryOf(s.pkg)] = true
-	}
-	for entry := range l {
-		if !used[entry] {
-			t.Errorf("docs/internals/architecture.md lists %s, which has no Go file", entry)
+	for _, s := range product(t) {
+		if o.place(s.pkg) < 0 && !strings.HasPrefix(s.pkg, "deploy/") {
+			t.Errorf("%s: the tree in docs/internals/architecture.md has no line for package %s", s.path, s.pkg)
 		}
 	}
 }
 
 // Tests may import any package.
 func TestImportsPointDown(t *testing.T) {
-	l := readLayers(t)
+	o := readOrder(t)
 	for _, s := range product(t) {
-		own := l.entryOf(s.pkg)
-		if own == "" {
-			t.Errorf("%s: package %s has no layer in docs/internals/architecture.md", s.path, s.pkg)
-			continue
-		}
 		for _, imported := range s.imports() {
-			local, ours := strings.CutPrefix(imported, module+"/")
-			if other := l.entryOf(local); ours && other != own && (other == "" || l[other] >= l[own]) {
-				t.Errorf("%s (layer %d) imports %s (layer %d): imports point down", s.path, l[own], local, l[other])
+			if local, ours := strings.CutPrefix(imported, module+"/"); ours && !o.allows(s.pkg, local) {
+				t.Errorf("%s imports %s, which is above it in the tree of docs/internals/architecture.md", s.path, local)
 			}
 		}
 	}

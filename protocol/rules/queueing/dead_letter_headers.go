@@ -46,3 +46,6 @@ const (
 	// client may not write.
 	UnverifiedHeader = DeadLetterHeaderPrefix + "unverified"
 )
+
+// ExpiredReason is the ReasonHeader of a message whose time to live or retention has ended.
+const ExpiredReason = "expired"

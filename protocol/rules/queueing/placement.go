@@ -67,3 +67,7 @@ type Leaders struct {
 	// Content and Keyless are those of Placement.
 	Content, Keyless bool
 }
+
+// DetachedPrefix begins the ids of detached members. Their locks end by timeout only, not with the
+// member's connection or session, so one process can receive a record and another acknowledge it.
+const DetachedPrefix = "detached-"

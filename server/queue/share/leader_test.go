@@ -65,8 +65,8 @@ func TestNothingToDoIsEmpty(t *testing.T) {
 }
 
 func TestDetached(t *testing.T) {
-	if !Detached(DetachedPrefix+"x") || Detached("x") {
-		t.Error(DetachedPrefix)
+	if !Detached(queueing.DetachedPrefix+"x") || Detached("x") {
+		t.Error(queueing.DetachedPrefix)
 	}
 }
 

@@ -59,7 +59,7 @@ const (
 	DeliveryLimit
 	// Expired: it was still undecided at the end of its retention.
 	Expired
-	// Overflow: it was the oldest record of a full queue. It needs level 5 of queue.version.
+	// Overflow: it was the oldest record of a full queue.
 	Overflow
 )
 
@@ -72,19 +72,15 @@ func (r Reason) String() string {
 	case DeliveryLimit:
 		return "delivery count limit reached"
 	case Expired:
-		return "expired"
+		return queueing.ExpiredReason
 	case Overflow:
 		return queueing.OverflowReason
 	}
 	return "unknown"
 }
 
-// DetachedPrefix begins the ids of detached members. Their locks end by timeout only, not with the
-// member's connection or session, so one process can receive a record and another acknowledge it.
-const DetachedPrefix = "detached-"
-
 // Detached reports whether a member keeps its locks when its connection or session ends.
-func Detached(member string) bool { return strings.HasPrefix(member, DetachedPrefix) }
+func Detached(member string) bool { return strings.HasPrefix(member, queueing.DetachedPrefix) }
 
 // Run is a range of offsets with the same state. Fields that its State does not use are zero.
 type Run struct {
