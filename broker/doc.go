@@ -5,4 +5,7 @@
 // [Start] is for tests, [Open] for programs. Both take the same options. Brokers listen on free ports
 // of the loopback interface, so several clusters can run at the same time. Start returns when the
 // cluster serves.
+//
+// Programs can rely on the names that docs/embedding.md shows: Start, Open, their options, and the methods of
+// [Cluster] there. All other names may change in any release.
 package broker

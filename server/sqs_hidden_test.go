@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 )
 
 // No action tells a user without rights on a queue whether it exists.
@@ -53,7 +54,7 @@ func TestSQSHidesQueuesOfOthers(t *testing.T) {
 		{"DeleteQueue", url},
 	} {
 		answer := func(name string) string {
-			receipt := queue.Receipt{Topic: name, Group: "a-own", Member: queue.DetachedPrefix + "m"}
+			receipt := queue.Receipt{Topic: name, Group: "a-own", Member: queueing.DetachedPrefix + "m"}
 			body := strings.NewReplacer(
 				"NAME", name, "RECEIPT", receipt.String(), "TASK", base64.RawURLEncoding.EncodeToString([]byte("id/"+name)),
 			).Replace(call[1])

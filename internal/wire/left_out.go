@@ -1,7 +1,7 @@
 package wire
 
 // LeftOut counts records that a state machine ignored while replaying its log, because they name
-// something with more bytes than a request may have. An earlier release accepted such names.
+// something with more bytes than a request may have. Stored logs may have such names.
 type LeftOut struct {
 	Records int
 	Example string // the beginning of the first name

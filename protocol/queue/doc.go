@@ -21,4 +21,7 @@
 //
 // A Member takes no part in the group's assignment. It fetches from the leaders of all partitions,
 // so a process that starts or ends causes no rebalance.
+//
+// Programs can rely on the names in this comment's example, and on those that docs/jobs.md,
+// docs/queues-reference.md and docs/schedules.md show. All other names may change in any release.
 package queue

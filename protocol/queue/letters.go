@@ -17,7 +17,6 @@ import (
 
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
-	"balsa/protocol/rules/queueing"
 )
 
 // letterHeaders begins the names of the headers of a dead letter.

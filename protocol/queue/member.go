@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"balsa/internal/timers"
+	"balsa/protocol/rules/queueing"
 )
 
 // MemberConfig describes a Member.
@@ -94,7 +95,7 @@ func (q *Queues) Join(ctx context.Context, config MemberConfig) (*Member, error)
 func newID() string {
 	var random [12]byte
 	_, _ = rand.Read(random[:]) // never fails
-	return DetachedPrefix + base64.RawURLEncoding.EncodeToString(random[:])
+	return queueing.DetachedPrefix + base64.RawURLEncoding.EncodeToString(random[:])
 }
 
 // Receipt names a message that this member received.

@@ -16,7 +16,7 @@ import (
 // PurgeWaiting discards the messages that wait for the group with the queue's name, and returns their
 // number. They do not become dead letters. Messages that are delayed or in flight stay.
 //
-// It needs the rights of a worker, and level 5 of queue.version. It retries until Patience ends. If
+// It needs the rights of a worker. It retries until Patience ends. If
 // the answer of a leader is lost, n lacks the messages that this leader has discarded.
 func (q *Queues) PurgeWaiting(ctx context.Context, queue string) (n int64, err error) {
 	t, err := q.topic(ctx, queue)

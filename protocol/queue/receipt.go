@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"math"
 	"strings"
+
+	"balsa/protocol/rules/queueing"
 )
 
 // Receipt identifies a delivery of a message to a member. Any process that has the receipt can
@@ -15,7 +17,7 @@ type Receipt struct {
 	Partition int32
 	Offset    int64
 	Group     string
-	Member    string // begins with DetachedPrefix
+	Member    string // begins with queueing.DetachedPrefix
 	// TopicID is the beginning of the topic's id. With it a receipt is not valid for a new queue that has
 	// the name of a deleted one. 0 means that it is not known, as in receipts of version 1.
 	TopicID uint32
@@ -48,7 +50,7 @@ func (r Receipt) String() string {
 	if group == r.Topic {
 		group = ""
 	}
-	for _, text := range []string{strings.TrimPrefix(r.Member, DetachedPrefix), r.Topic, group} {
+	for _, text := range []string{strings.TrimPrefix(r.Member, queueing.DetachedPrefix), r.Topic, group} {
 		b = binary.AppendUvarint(b, uint64(len(text)))
 		b = append(b, text...)
 	}
@@ -75,8 +77,8 @@ func ParseReceipt(text string) (Receipt, error) {
 		group = topic
 	}
 	r := Receipt{
-		Topic: topic, Partition: int32(partition), Offset: int64(offset), Group: group, Member: DetachedPrefix + member,
-		Delivery: int16(delivery), TopicID: topicID,
+		Topic: topic, Partition: int32(partition), Offset: int64(offset), Group: group,
+		Member: queueing.DetachedPrefix + member, Delivery: int16(delivery), TopicID: topicID,
 	}
 	if r.String() != text { // a number can be encoded in more bytes than it needs
 		return Receipt{}, ErrReceipt

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"balsa/protocol/rules/queueing"
-	"balsa/protocol/rules/queueing"
 )
 
 // findSources returns the topics whose dead letters a redrive moves. It sets r.foreign.

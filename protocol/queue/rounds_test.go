@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 )
 
 // fakeCluster has a topic of three partitions. It stores a producer's batch only once.
@@ -344,7 +345,7 @@ func TestSettleSharesRequests(t *testing.T) {
 		var acking sync.WaitGroup
 		for i := 10; i < len(errs); i++ {
 			acking.Go(func() {
-				receipt := Receipt{Topic: "q", Group: "q", Member: DetachedPrefix + "m", Offset: int64(i)}
+				receipt := Receipt{Topic: "q", Group: "q", Member: queueing.DetachedPrefix + "m", Offset: int64(i)}
 				errs[i] = q.Acknowledge(t.Context(), receipt)[receipt]
 			})
 			synctest.Wait()
@@ -366,7 +367,9 @@ func TestSettleSharesRequests(t *testing.T) {
 func TestReceiptOfDeletedQueue(t *testing.T) {
 	testRounds(t, func(t *testing.T, c *fakeCluster, q *Queues, release func()) {
 		release()
-		receipt := Receipt{Topic: "q", Group: "q", Member: DetachedPrefix + "m", Offset: 1, Delivery: 1, TopicID: 7}
+		receipt := Receipt{
+			Topic: "q", Group: "q", Member: queueing.DetachedPrefix + "m", Offset: 1, Delivery: 1, TopicID: 7,
+		}
 		if err := q.Acknowledge(t.Context(), receipt)[receipt]; !errors.Is(err, ErrNotHeld) || len(c.acked) > 0 {
 			t.Errorf("%v after requests for %q", err, c.acked)
 		}
@@ -387,7 +390,10 @@ func TestSettlePassesAStuckLeader(t *testing.T) {
 			return nil
 		}
 		ack := func(ctx context.Context, n int) error {
-			receipt := Receipt{Topic: "q", Group: "q", Member: DetachedPrefix + "m", Partition: int32(n), Offset: int64(n)}
+			receipt := Receipt{
+				Topic: "q", Group: "q", Member: queueing.DetachedPrefix + "m", Partition: int32(n),
+				Offset: int64(n),
+			}
 			return q.Acknowledge(ctx, receipt)[receipt]
 		}
 		var stuck sync.WaitGroup

@@ -11,7 +11,7 @@ const (
 	// share.record.lock.duration.ms: int32, in ms.
 	Visibility = 10000 // ShareFetchRequest
 	// KeyRecords is how many records of one key the response may have if the group is ordered by key:
-	// int64. Without it, and from older brokers, it has one.
+	// int64. Without it, it has one.
 	KeyRecords = 10001 // ShareFetchRequest
 	// WantOverLimit asks for POLICY_VIOLATION from a partition whose records wait because 120,000 or
 	// more are in flight. It has no value.
@@ -25,26 +25,24 @@ const (
 	// has no value.
 	Return = 10002 // ShareAcknowledgeRequest
 	// Cancel cancels records that wait for their delivery, in place of acknowledging records that the
-	// member holds. Each partition names one offset. It has no value, and needs level 3 of
-	// queue.version.
+	// member holds. Each partition names one offset. It has no value.
 	Cancel = 10003 // ShareAcknowledgeRequest
 	// WorkerError says why records are released or rejected, as text. Their dead letters get its
 	// first 1,000 bytes.
 	WorkerError = 10004 // ShareAcknowledgeRequest
 	// Purge, in a ShareAcknowledge request, discards all waiting records of the named partitions. It
-	// has no value, and needs level 5 of queue.version. In each partition of the response it is their
+	// has no value. In each partition of the response it is their
 	// number: int64.
 	Purge = 10005 // ShareAcknowledgeRequest, ShareAcknowledgeResponse.Partitions
 	// CancelRunning is Cancel, and also ends the retries of a record in flight. Promote ends the delay of
-	// a record instead. They have no value, and need level 6 of queue.version.
+	// a record instead. They have no value.
 	CancelRunning = 10006 // ShareAcknowledgeRequest
 	Promote       = 10007 // ShareAcknowledgeRequest
 	// KeepReceipt means that released records can still be accepted until their next delivery. It has
 	// no value.
 	KeepReceipt = 10008 // ShareAcknowledgeRequest
 	// Delivery is the delivery count with which the member received the records: int16. The broker
-	// refuses the batch if one of them was delivered again since. Brokers with a queue.version below
-	// 2 may ignore it.
+	// refuses the batch if one of them was delivered again since.
 	Delivery = 10000 // ShareFetchRequest.AcknowledgementBatches, ShareAcknowledgeRequest.AcknowledgementBatches
 
 	// FirstDelivery is when the records were first delivered, in ms since 1970: int64. Only later
@@ -74,7 +72,7 @@ const (
 	Decided     = 10003 // DescribeShareGroupOffsetsResponse.Partitions
 	WantDecided = 10000 // DescribeShareGroupOffsetsRequest.Groups
 	// Report says why records wait, as JSON. It names keys only if the client may read the topic.
-	// From level 3 of queue.version on, the response has it if the group in the request has
+	// The response has it if the group in the request has
 	// WantReport, which has no value.
 	Report     = 10004 // DescribeShareGroupOffsetsResponse.Partitions
 	WantReport = 10001 // DescribeShareGroupOffsetsRequest.Groups

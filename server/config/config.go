@@ -1,5 +1,8 @@
 // Package config holds the broker's configuration. The command parses it, this package validates
 // it, and the other packages get it as plain values.
+//
+// Programs can rely on [Default], and on the fields of [Config] for the settings in docs/configuration.md.
+// All other names may change in any release.
 package config
 
 import (

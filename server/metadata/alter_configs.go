@@ -307,8 +307,8 @@ func (d *Decider) applyOperations(
 			if mirroring.IsConfig(op.Name) && res.set[op.Name] != "" {
 				return nil, failf(kerr.InvalidConfig, "%s cannot be removed.", op.Name)
 			}
-			// As in Kafka, any key may be removed, even one that does not exist. An earlier release
-			// may have stored a key that this one does not know.
+			// As in Kafka, any key may be removed, even one that does not exist. Stored configs may
+			// have a key that the table lacks.
 			delete(configs, op.Name)
 			continue
 		}

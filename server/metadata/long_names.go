@@ -3,7 +3,7 @@ package metadata
 import "balsa/protocol"
 
 // tooLongForClients reports whether clients cannot read a name. Requests cannot contain such names,
-// but an early release stored them. One of them in an answer would make all of it unreadable.
+// but stored metadata may. One of them in an answer would make all of it unreadable.
 func tooLongForClients(name string) bool { return len(name) > protocol.MaxString }
 
 func (e QuotaEntity) tooLongForClients() bool {

@@ -11,8 +11,7 @@ import (
 // recordVersion is the layout version of almost all records.
 const recordVersion = 1
 
-// endpointsVersion is the layout version of a BrokerRegistered with endpoints. Like the records of
-// security, it is written only with security.version 1.
+// endpointsVersion is the layout version of a BrokerRegistered with endpoints.
 const endpointsVersion = 2
 
 // defaultReplicasVersion is the layout version of a TopicCreated with Topic.DefaultReplicas.

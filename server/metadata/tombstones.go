@@ -130,8 +130,7 @@ func (img *Image) BackupSnapshot() []byte {
 }
 
 // tombstonesGroup names the record that carries the tombstones in a snapshot. That record removes a config
-// which no group has, and the config's name holds the data. Releases that know no tombstones refuse a
-// new kind of record, but apply this one without effect.
+// which no group has, and the config's name holds the data.
 const tombstonesGroup = "\x00tombstones"
 
 // Fields implements wire.Message.

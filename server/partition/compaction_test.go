@@ -338,25 +338,6 @@ func TestCompactionState(t *testing.T) {
 	}
 }
 
-// Version 2 of the state had no compaction.
-func TestMachineRestoresVersion2(t *testing.T) {
-	f := newFixture(t, nil)
-	f.put("a", "1", "b", "2")
-	m := f.partition().machine
-	m.compaction = compaction{to: 9, index: 3}
-	state := m.Snapshot()
-	if err := m.Restore(state); err != nil || m.compaction.to != 9 || m.compaction.index != 3 {
-		t.Fatalf("%+v, %v", m.compaction, err)
-	}
-	end := len(state) - len(m.producers.appendTo(nil))
-	at := end - len(deliveryState(m.p)) - len(wire.Append(nil, &m.compaction))
-	old := append([]byte{2}, state[1:at]...)
-	old = append(old, state[end:]...)
-	if err := m.Restore(old); err != nil || m.compaction != (compaction{}) || m.p.highWatermark() != 2 {
-		t.Fatalf("%+v, %v, high watermark %d", m.compaction, err, m.p.highWatermark())
-	}
-}
-
 func FuzzDecodeCompaction(f *testing.F) {
 	f.Add(compactionEntry{To: 5, DropTo: 3, After: 4, Time: 1_700_000_000_000}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {

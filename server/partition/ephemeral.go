@@ -13,8 +13,8 @@ import (
 const ephemeralDir = "ephemeral"
 
 // isEphemeral says whether a replica's records need not outlast this process. That holds for an
-// exclusive queue, which ends with its connection (docs/internals/adr/0042-exclusive-queues.md). A replica to
-// which an earlier release has given a directory stays an ordinary one.
+// exclusive queue, which ends with its connection (docs/internals/adr/0042-exclusive-queues.md). A replica
+// that has a directory stays an ordinary one.
 func (m *Manager) isEphemeral(r *localReplica, t *metadata.Topic) bool {
 	q := m.image.Load().Routing.Queue(t.Name)
 	if !q.IsExclusive() || raft.NodeID(q.Exclusive.Process.Node) != m.Node ||

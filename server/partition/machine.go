@@ -170,7 +170,7 @@ func (m *machine) compact(e raft.Entry) {
 	}
 }
 
-// machineVersion is the version of the encoded state. log/FORMAT.md has all versions.
+// machineVersion is the version of the encoded state. FORMAT.md has all versions.
 const machineVersion = 7
 
 // Snapshot encodes the state: the catalog if there is one, the version, and the parts in the order

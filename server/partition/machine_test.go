@@ -1,49 +1,46 @@
 package partition
 
 import (
-	"bytes"
 	"context"
+	"encoding/hex"
 	"testing"
 
 	"balsa/log"
-	"balsa/server/queue/share"
 )
 
 // replicaOf returns a replica without a Raft group, for tests of its machine.
 func replicaOf(plog *log.Log) *Partition { return detachedMachine(context.Background(), plog).p }
 
-// Version 3 of the machine's state had no share groups, version 4 no deletions of share groups.
-func TestMachineRestoresOldVersions(t *testing.T) {
+// The partition has three records, of which a group holds two. Another group was deleted.
+func TestMachineRestoresEachVersion(t *testing.T) {
+	const (
+		head       = "060000" // high watermark, log start, covered transactions
+		compaction = "0000000000"
+		reclaim    = "010000000000"
+		mirror     = "000000000000000000000000"
+		groups     = "0107776f726b65727302000000000100014101e0f4aefef96200016d80c49fd50c"
+		deletions  = "01020002"
+		producers  = "00"
+	)
 	f := newQueue(t, nil, nil)
-	f.must(f.partition().Delivery().Delete(t.Context(), "deleted", share.Epoch{Shard: 1, Number: 1}))
 	f.enqueue(value("a"), value("b"), value("c"))
-	f.want("acquired", f.receive("m", 2), "a/1", "b/1")
-	p := f.partition()
-	m := p.machine
-	state, all, groups := m.Snapshot(), deliveryState(p), groupStates(t, p)
-	end := len(state) - len(m.producers.appendTo(nil))
-	begin := end - len(all)
-	if !bytes.Equal(state[begin:end], all) || len(all) <= len(groups)+1 {
-		t.Fatalf("the state %x lacks share groups or their deletions: %x", state, all)
-	}
-	for _, old := range []struct {
-		version byte
-		shares  []byte // as stored
-		want    []byte // as restored
-	}{
-		{5, all, all},
-		{4, groups, append(bytes.Clone(groups), 0)},
-		{3, nil, []byte{0, 0}},
+	m := f.partition().machine
+	for stored, shares := range map[string]string{
+		"02" + head:                                                      "0000",
+		"03" + head + compaction:                                         "0000",
+		"04" + head + compaction + groups:                                groups + "00",
+		"05" + head + compaction + groups + deletions:                    groups + deletions,
+		"06" + head + compaction + reclaim + groups + deletions:          groups + deletions,
+		"07" + head + compaction + reclaim + mirror + groups + deletions: groups + deletions,
 	} {
-		stored := bytes.Join([][]byte{{old.version}, state[1:begin], old.shares, state[end:]}, nil)
-		if err := m.Restore(stored); err != nil || p.highWatermark() != 3 {
-			t.Fatalf("version %d: %v, high watermark %d", old.version, err, p.highWatermark())
+		state, _ := hex.DecodeString(stored + producers)
+		if err := m.Restore(state[:len(state)-2]); err == nil {
+			t.Errorf("version %d was restored although it ends early", state[0])
 		}
-		if got := deliveryState(p); !bytes.Equal(got, old.want) {
-			t.Errorf("version %d: the share groups are %x, want %x", old.version, got, old.want)
+		f.must(m.Restore(state))
+		want := "07" + head + compaction + reclaim + mirror + shares + producers
+		if got := hex.EncodeToString(m.Snapshot()); got != want {
+			t.Errorf("version %d is saved again as\n%s, want\n%s", state[0], got, want)
 		}
-	}
-	if err := m.Restore(state[:end-1]); err == nil {
-		t.Error("a state that ends early was restored")
 	}
 }

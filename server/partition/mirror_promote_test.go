@@ -119,15 +119,15 @@ func TestUnusedPartitionIsPromotedForGood(t *testing.T) {
 	}
 }
 
-func TestOnlyMirrorsHaveTheirSnapshotVersion(t *testing.T) {
+func TestOnlyMirrorsHaveSourceProducers(t *testing.T) {
 	f := newMirror(t, nil)
 	m := f.partition().machine
-	if state := m.Snapshot(); state[0] >= mirrorVersion || HasSourceProducers(state) {
-		t.Errorf("an unused partition has version %d", state[0])
+	if HasSourceProducers(m.Snapshot()) {
+		t.Error("an unused partition has them")
 	}
 	f.mustCopy(mirroring.Write{})
-	if state := m.Snapshot(); state[0] != mirrorVersion || !HasSourceProducers(state) {
-		t.Errorf("a mirror has version %d", state[0])
+	if !HasSourceProducers(m.Snapshot()) {
+		t.Error("a mirror has none")
 	}
 }
 

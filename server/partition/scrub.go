@@ -174,7 +174,7 @@ func (s *scrubber) verify(ctx context.Context, r *localReplica, budget *int) err
 }
 
 // checkStart returns an error if the replica's oldest files are missing. The log takes that for the work
-// of retention. It waits for a leader: release 0.4 can delete files before it saves the log start that allows it.
+// of retention. It waits for a leader, because the saved log start may be older than the deletion of the files.
 func (r *localReplica) checkStart() error {
 	if r.partition == nil || r.group.Leadership().Leader == raft.NoNode && !r.group.Unreadable() {
 		return nil

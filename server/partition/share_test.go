@@ -15,6 +15,7 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/metadata"
 	"balsa/server/queue/delivery"
 	"balsa/server/queue/share"
@@ -219,7 +220,7 @@ func TestShareAddedPartition(t *testing.T) {
 func TestShareRelease(t *testing.T) {
 	f := newQueue(t, nil, nil)
 	f.enqueue(value("a"), value("b"))
-	detached := share.DetachedPrefix + "m2"
+	detached := queueing.DetachedPrefix + "m2"
 	f.want("first", f.receive("m1", 1), "a/1")
 	f.want("second", f.receive(detached, 1), "b/1")
 	f.partition().Delivery().Release(group, "m1")
@@ -282,7 +283,7 @@ func TestShareDelay(t *testing.T) {
 func TestShareReleaseOfDecided(t *testing.T) {
 	f := newQueue(t, nil, nil)
 	f.enqueue(value("a"))
-	detached := share.DetachedPrefix + "m"
+	detached := queueing.DetachedPrefix + "m"
 	f.want("received", f.receive(detached, 1), "a/1")
 	f.must(f.acknowledge(detached, share.Accept, 0, 0))
 	f.must(f.acknowledge(detached, share.Accept, 0, 0)) // a repeated acknowledgement succeeds: the first response may have been lost

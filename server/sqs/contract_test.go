@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"balsa/protocol/queue"
+	"balsa/protocol/rules/queueing"
 )
 
 // wantAttribute checks one attribute of a queue.
@@ -55,7 +56,7 @@ func TestLateEntryOfABatch(t *testing.T) {
 	c := newClient(t, newCluster())
 	c.do("CreateQueue", `{"QueueName":"q"}`)
 	c.cluster.expired = true
-	receipt := queue.Receipt{Topic: "q", Group: "q", Member: queue.DetachedPrefix + "m"}
+	receipt := queue.Receipt{Topic: "q", Group: "q", Member: queueing.DetachedPrefix + "m"}
 	answer := c.do("ChangeMessageVisibilityBatch", `{"QueueUrl":"q","Entries":[{"Id":"late","ReceiptHandle":"`+receipt.String()+`"}]}`)
 	if got := fmt.Sprint(answer["Failed"]); !strings.Contains(got, "Code:ReceiptHandleIsInvalid") {
 		t.Error(got)

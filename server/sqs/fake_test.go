@@ -206,7 +206,10 @@ func (c *cluster) Receive(ctx context.Context, name string, o queue.ReceiveOptio
 		r := q.records[q.next]
 		q.next++
 		messages = append(messages, queue.Message{
-			Record: r, Deliveries: 1, Receipt: queue.Receipt{Topic: name, Group: name, Offset: r.Offset, Member: queue.DetachedPrefix + "m"},
+			Record: r, Deliveries: 1,
+			Receipt: queue.Receipt{
+				Topic: name, Group: name, Offset: r.Offset, Member: queueing.DetachedPrefix + "m",
+			},
 		})
 	}
 	c.mu.Unlock()

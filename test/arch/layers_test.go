@@ -69,7 +69,9 @@ func TestImportsPointDown(t *testing.T) {
 	for _, s := range product(t) {
 		for _, imported := range s.imports() {
 			if local, ours := strings.CutPrefix(imported, module+"/"); ours && !o.allows(s.pkg, local) {
-				t.Errorf("%s imports %s, which is above it in the tree of docs/internals/architecture.md", s.path, local)
+				t.Errorf(
+					"%s imports %s, which is above it in the tree of docs/internals/architecture.md", s.path, local,
+				)
 			}
 		}
 	}

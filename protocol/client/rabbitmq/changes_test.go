@@ -111,7 +111,4 @@ func TestRepeatedImportNamesWhatItAdds(t *testing.T) {
 	if err != nil || len(first.Changed) > 0 || len(r.Changed) != 1 || !strings.Contains(r.Changed[0], "binding") {
 		t.Errorf("got %+v, then %+v, %v", first, r, err)
 	}
-	if len(first.Notes) != 1 || len(r.Notes) > 0 {
-		t.Errorf("the notes on the default type are %q below its level, and %q at it", first.Notes, r.Notes)
-	}
 }

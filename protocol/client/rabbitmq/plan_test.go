@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"balsa/protocol/amqp"
 	"balsa/protocol/client/operator"
 	"balsa/protocol/rules/routing"
@@ -73,9 +71,7 @@ shop--parked classic [x-max-length=1000 x-message-ttl=86400000]`
 	for name, vhost := range map[string]string{"3": "shop", "4": "shop", "3-vhost": "shop", "4-vhost": ""} {
 		text, err := os.ReadFile("testdata/rabbitmq-" + name + ".json")
 		// A cluster that refuses the policies still gets their effect on these queues.
-		for _, refuse := range []*amqp.Error{
-			nil, {Code: amqp.AccessRefused}, {Code: amqp.NotImplemented}, routing.Failure(kerr.InvalidRequest),
-		} {
+		for _, refuse := range []*amqp.Error{nil, {Code: amqp.AccessRefused}} {
 			if got := planned(string(text), vhost, refuse); err != nil || got != want {
 				t.Errorf("%s, %v: %v\n%s", name, refuse, err, got)
 			}

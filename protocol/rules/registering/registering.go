@@ -27,7 +27,7 @@ func Configs() map[string]string {
 	}
 }
 
-// IsLog says whether a topic is the registry's. An earlier release let users create one with its name.
+// IsLog says whether a topic is the registry's. Stored metadata may have a user's topic with its name.
 func IsLog(name string, configs map[string]string) bool {
 	if name != Topic {
 		return false

@@ -11,7 +11,7 @@ import (
 )
 
 // A queue of the type stream is a plain topic. Its declaration only keeps its name and its arguments,
-// in the form of any Queue. So brokers of release 0.4 read it, and treat the topic like any other.
+// in the form of any Queue.
 
 const day = 24 * time.Hour
 

@@ -78,8 +78,7 @@ func (t *Traffic) Fields(f *wire.Fields) {
 	}
 }
 
-// DescribeTraffic returns the traffic of the exchanges that the user may see. A broker of release 0.4
-// causes ErrUnsupported.
+// DescribeTraffic returns the traffic of the exchanges that the user may see.
 func DescribeTraffic(ctx context.Context, send Send) (t Traffic, _ error) {
 	err := describeCluster(ctx, send, tagged.Traffic, nil, &t)
 	return t, err

@@ -46,7 +46,7 @@ func (d *Definition) RunHeaders(name string, now time.Time) []Header {
 
 func (d *Definition) headers(name, tick string) (all []Header) {
 	for _, header := range slices.Sorted(maps.Keys(d.Headers)) {
-		if !IsOrigin(header) && header != queueing.UserIDHeader { // an earlier release may have stored it
+		if !IsOrigin(header) && header != queueing.UserIDHeader { // a stored schedule may have one
 			all = append(all, Header{header, d.Headers[header]})
 		}
 	}

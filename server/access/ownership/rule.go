@@ -2,8 +2,8 @@
 // the rights that this owner has at that moment. A Rule decides, and a Registry has the controller
 // store who owns what. Package owner explains the words; docs/internals/adr/0022-owners.md has the reasons.
 //
-// A thing without an owner is not restricted. It was stored by an earlier release, or while ACLs
-// were not enforced.
+// A thing without an owner is not restricted. It was stored while ACLs were not enforced, or before
+// the metadata had owners.
 package ownership
 
 import (

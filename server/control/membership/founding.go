@@ -32,7 +32,7 @@ type founding struct {
 
 	mu       sync.Mutex // guards the fields below
 	token    string     // of this directory; empty unless the node waits
-	founders tokens     // nil while the node waits, and in a cluster that an earlier release has founded
+	founders tokens     // nil while the node waits, and if the identity names none
 	round    foundingRound
 }
 

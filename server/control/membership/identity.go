@@ -38,14 +38,14 @@ type identity struct {
 	// their tokens. See founding.go.
 	Founding string `json:"founding,omitempty"`
 	Founders tokens `json:"founders,omitempty"`
-	// Unasked says that release 0.5 has begun to join without the operator's consent.
+	// Unasked says that the node has begun to join without the operator's consent. It is only read.
 	Unasked bool `json:"unasked,omitempty"`
 	// Rejoin is set from the operator's consent to give a refused directory up until it is a joiner's.
 	Rejoin *rejoinOrder `json:"rolled_back,omitempty"`
-	// LastStart says whether the node had --join when it last started. Releases up to 0.5 leave it empty.
+	// LastStart says whether the node had --join when it last started. It may be empty.
 	LastStart string `json:"last_start,omitempty"`
-	// ClusterID is empty until the node is registered for the first time. It is also empty in
-	// directories of early versions, until the next start.
+	// ClusterID is empty until the node is registered for the first time. A stored identity
+	// without it gets it at the next start.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// FromBackup says that a restore has made the directory.
 	FromBackup bool `json:"from_backup,omitempty"`
@@ -82,7 +82,7 @@ func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins, hasPeers bool
 		if err != nil {
 			return id, fmt.Errorf("read data directory: %w", err)
 		}
-		joins = joins && !hasMetadata // directories of early versions have data but no identity
+		joins = joins && !hasMetadata // a directory may have data but no identity
 		id = identity{Version: identityVersion, NodeID: node, Joining: joins}
 		if hasPeers && !joins && !hasMetadata {
 			id.Founding = rand.Text()

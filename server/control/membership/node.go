@@ -79,7 +79,7 @@ func OpenNode(c NodeConfig) (*Node, error) {
 }
 
 // resumeFounding looks at a directory that has waited for its founders. It is as good as empty, so it may
-// still join. But release 0.6 does not wait, and may have used it.
+// still join. But the last release does not wait, and may have used it.
 func (n *Node) resumeFounding(joins bool) error {
 	switch used, err := n.Used(); {
 	case err != nil:

@@ -14,7 +14,6 @@ import (
 	"balsa/protocol/rules/schedule"
 	"balsa/protocol/tagged"
 	"balsa/server/access"
-	"balsa/server/queue/share"
 	"balsa/server/stats/history"
 )
 
@@ -96,6 +95,6 @@ func (b *Broker) nameHolders(group string, runs []queueing.StateRun) {
 		if known {
 			name = fmt.Sprintf("%.64s at %s", client.ID, strings.TrimPrefix(client.Host, "/"))
 		}
-		runs[i].Holder = fmt.Sprintf("%s (%.8s)", name, strings.TrimPrefix(member, share.DetachedPrefix))
+		runs[i].Holder = fmt.Sprintf("%s (%.8s)", name, strings.TrimPrefix(member, queueing.DetachedPrefix))
 	}
 }

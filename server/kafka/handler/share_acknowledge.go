@@ -54,7 +54,7 @@ func (b *Broker) shareRefusal(group, member *string) error {
 func isShareMember(member string) bool {
 	most := maxShareMember
 	if share.Detached(member) {
-		most += len(share.DetachedPrefix)
+		most += len(queueing.DetachedPrefix)
 	}
 	return member != "" && utf8.RuneCountInString(member) <= most
 }

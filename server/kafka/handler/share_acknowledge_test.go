@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/protocol"
+	"balsa/protocol/rules/queueing"
 	"balsa/protocol/tagged"
 	"balsa/raft"
 	"balsa/server/metadata"
@@ -85,8 +86,12 @@ func TestShareAcknowledge(t *testing.T) {
 			false,
 			"t1 INVALID_RECORD_STATE, t0 NONE, far0 NOT_LEADER_FOR_PARTITION leader 2/5",
 		},
-		{"unknown topic", []kmsg.ShareAcknowledgeRequestTopic{ack(from{id: metadata.TopicID{9}}, 0, 0, 9)}, false,
-			"0 UNKNOWN_TOPIC_ID"},
+		{
+			"unknown topic",
+			[]kmsg.ShareAcknowledgeRequestTopic{ack(from{id: metadata.TopicID{9}}, 0, 0, 9)},
+			false,
+			"0 UNKNOWN_TOPIC_ID",
+		},
 		{"unknown partition", []kmsg.ShareAcknowledgeRequestTopic{ack(from{id: idT, partition: 2}, 0, 0, 1)}, false, "t2 UNKNOWN_TOPIC_OR_PARTITION"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -163,8 +168,7 @@ func TestShareAcknowledgeRefuses(t *testing.T) {
 		want   *kerr.Error
 	}{
 		{"feature is off", func(w *world, _ *kmsg.ShareAcknowledgeRequest) {
-			w.image.Features[metadata.FeatureShare] =
-				0
+			w.image.Features[metadata.FeatureShare] = 0
 		}, kerr.UnsupportedVersion},
 		{"no group", func(_ *world, r *kmsg.ShareAcknowledgeRequest) { r.GroupID = nil }, kerr.InvalidRequest},
 		{"no member", func(_ *world, r *kmsg.ShareAcknowledgeRequest) { r.MemberID = nil }, kerr.InvalidRequest},
@@ -192,7 +196,10 @@ func TestShareAcknowledgeRefuses(t *testing.T) {
 // Records of a detached member stay acquired after its connection has ended. It can acknowledge them
 // without another session. Other members need one.
 func TestAcknowledgeWithoutSession(t *testing.T) {
-	for member, want := range map[string]string{share.DetachedPrefix + "m": "t0 NONE", "m": "INVALID_SHARE_SESSION_EPOCH"} {
+	for member, want := range map[string]string{
+		queueing.DetachedPrefix + "m": "t0 NONE",
+		"m":                           "INVALID_SHARE_SESSION_EPOCH",
+	} {
 		w := newWorld(t)
 		w.replica(idT, 0).commit(records(1))
 		w.on(w.dispatcher.NewSession("/127.0.0.1"), func() { w.shares(sharesFrom(member, 0, t0), "t0 0-0") })

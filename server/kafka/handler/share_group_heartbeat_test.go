@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/protocol/rules/queueing"
 	"balsa/server/metadata"
-	"balsa/server/queue/share"
 )
 
 func TestShareGroupNeedsItsFeature(t *testing.T) {
@@ -50,8 +50,8 @@ func TestShareGroupMemberID(t *testing.T) {
 		"":                      kerr.InvalidRequest.Code,
 		strings.Repeat("é", 36): 0,
 		strings.Repeat("m", 37): kerr.InvalidRequest.Code,
-		share.DetachedPrefix + strings.Repeat("m", 36): 0,
-		share.DetachedPrefix + strings.Repeat("m", 37): kerr.InvalidRequest.Code,
+		queueing.DetachedPrefix + strings.Repeat("m", 36): 0,
+		queueing.DetachedPrefix + strings.Repeat("m", 37): kerr.InvalidRequest.Code,
 	} {
 		beat.MemberID = id
 		r := ask[*kmsg.ShareGroupHeartbeatResponse](w, beat)

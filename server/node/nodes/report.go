@@ -32,7 +32,7 @@ type Report struct {
 	Disk     Disk
 	Hears    []heard // the other brokers that answer its heartbeats, sorted
 	Clock    int64   // its system clock when it sent the report, in ms since 1970; 0: it does not tell
-	// WrongClock says that the other nodes outvote its clock. Release 0.6 does not tell.
+	// WrongClock says that the other nodes outvote its clock. The last release does not tell.
 	WrongClock bool
 
 	// Replicas can be long, so a Brief report leaves it out. Has names the last report with Replicas that

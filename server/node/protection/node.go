@@ -69,7 +69,7 @@ func Open(fsys vfs.FS, c *config.Config) (*Node, error) {
 		}
 	}
 	if _, decided := before.Cluster[metadata.SettingLogin]; !decided && !before.Opened {
-		// An earlier release may have made the directory secure.
+		// The directory may be secure without the file.
 		if hasCA, _ := fsys.Exists(clusterca.In(c.DataDir).CAFile()); hasCA {
 			before.Node = maps.Collect(maps.All(before.Node))
 			before.Node[metadata.SettingSecure] = on
@@ -154,7 +154,7 @@ func (n *Node) Watch(ctx context.Context, watch func() (*metadata.Image, <-chan 
 }
 
 // ErrUndecided means that the data has users or ACLs, which the node would ignore, and that nothing tells
-// whether that is intended. Earlier releases and their backups have not stored the protections.
+// whether that is intended. A data directory or a backup may lack the stored protections.
 var ErrUndecided = errors.New("this cluster may have been closed to strangers")
 
 func (n *Node) checkUndecided(image *metadata.Image) error {

@@ -111,7 +111,7 @@ func (s *sharePartition) acknowledge(args share.AcknowledgeArgs) (share.Change, 
 }
 
 // Release releases all records that a member holds, because its session has ended. A member whose
-// id begins with share.DetachedPrefix keeps them until their locks end. Release does not wait: if
+// id begins with queueing.DetachedPrefix keeps them until their locks end. Release does not wait: if
 // the proposal fails, the records are released when their locks end.
 func (e *Engine) Release(group, member string) {
 	if share.Detached(member) {

@@ -31,7 +31,7 @@ type entry struct {
 	state  *share.Partition // opSnapshot
 }
 
-// entryVersion 2 added epochs. Entries without an epoch still have version 1.
+// entryVersion is that of an entry with an epoch. One without has version 1.
 const entryVersion = 2
 
 // hasEpoch says whether the operation was asked for by a group's coordinator, whose requests have

@@ -10,8 +10,8 @@ import (
 // headerWarningInterval is the least time between two lines about the headers of a partition.
 const headerWarningInterval = time.Hour
 
-// checkHeaders logs a stored record whose delay or priority is invalid. Earlier releases stored such
-// records, and queue.invalid.headers allows them. The broker got the record at the time received.
+// checkHeaders logs a stored record whose delay or priority is invalid. A log may have such
+// records, for example with queue.invalid.headers=ignore. The broker got the record at the time received.
 func (e *Engine) checkHeaders(rec *batch.Record, received int64) {
 	c := queueing.HeaderChecker{Now: received, Ranks: true}
 	for _, h := range rec.Headers {

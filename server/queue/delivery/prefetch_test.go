@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"balsa/log/batch"
+	"balsa/protocol/rules/queueing"
 	"balsa/server/queue/share"
 )
 
 // prefetch writes a batch of 900 KB, which a detached member drains in small fetches. It returns
 // the bytes of all responses.
 func (f *fixture) prefetch(most int) (sent int) {
-	const member, records = share.DetachedPrefix + "m", 900
+	const member, records = queueing.DetachedPrefix + "m", 900
 	f.write(nil, slices.Repeat([]batch.Record{message("", strings.Repeat("x", 1000))}, records)...)
 	for left := records; left > 0; {
 		d, err := f.engine.Acquire(args(member, most))

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 	"balsa/raft"
 	"balsa/server/queue/share"
@@ -39,7 +40,7 @@ func processOf(node raft.NodeID, incarnation [16]byte) process {
 // member returns the member id of a session. It names the process, so that any later leader knows on
 // which lease its locks depend.
 func (p process) member(number uint64) string {
-	return share.DetachedPrefix + strconv.FormatUint(number, 36) + fmt.Sprintf("@%d.", p.node) +
+	return queueing.DetachedPrefix + strconv.FormatUint(number, 36) + fmt.Sprintf("@%d.", p.node) +
 		strconv.FormatUint(p.run, 36)
 }
 

@@ -18,8 +18,7 @@ type Change struct {
 	// extend the window, and the offsets in between become Available. Offsets below Start are
 	// skipped: they were decided or removed in the meantime.
 	Runs []Run
-	// Charges replace those with the same key and time. Only brokers with level 3 of queue.version can
-	// read them, or HighFrom.
+	// Charges replace those with the same key and time.
 	Charges []Charge
 	// HighFrom is the offset of Leader.SetHighFrom; 0: it stays.
 	HighFrom Offset

@@ -10,8 +10,8 @@ import (
 )
 
 // Versions of the encodings on disk. A release that changes a layout increments its version and
-// still reads the old one. The latest versions end with HighFrom and the Charges. Without these, the
-// versions before them are written, which brokers below level 3 of queue.version can read.
+// still reads the old one. The latest versions end with HighFrom and the Charges. Most values have
+// neither, and get the version before, which is shorter.
 const (
 	changeVersion   = 2
 	snapshotVersion = 3 // version 1 has no Epoch
@@ -30,7 +30,7 @@ const (
 const (
 	flagDelayed = 0x80 // an Available run has a time
 	flagFirst   = 0x40 // the run has a FirstSecond
-	markShift   = 3    // the marks lie between State and flags; they need level 6 of queue.version
+	markShift   = 3    // the marks lie between State and flags
 	runBytes    = 3    // smallest size of an encoded run
 	maxOffset   = math.MaxInt64 >> 1
 )

@@ -3,6 +3,8 @@ package share
 import (
 	"errors"
 	"testing"
+
+	"balsa/protocol/rules/queueing"
 )
 
 // TestMaxChangeRuns: Changes whose size no request limits have at most MaxChangeRuns runs, and the

@@ -11,7 +11,7 @@ import (
 	"balsa/server/node/peer"
 )
 
-// Example is a message, and the bytes that an earlier release wrote for it. That release can be in
+// Example is a message, and the bytes that the last release writes for it. That release can be in
 // the same cluster during an upgrade.
 type Example struct {
 	Name    string
@@ -30,7 +30,7 @@ func Golden(t *testing.T, examples []Example) {
 	for _, e := range examples {
 		b := peer.Encode(e.Message)
 		if hex.EncodeToString(b) != e.Hex {
-			t.Errorf("%s: wrote %x, an earlier release %s", e.Name, b, e.Hex)
+			t.Errorf("%s: wrote %x, the last release %s", e.Name, b, e.Hex)
 		}
 		read := e.empty()
 		if err := peer.Decode(b, read); err != nil || !reflect.DeepEqual(read, e.Message) {
