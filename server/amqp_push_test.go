@@ -183,12 +183,19 @@ func TestAMQPMessagesNeedOnlyTwoRequests(t *testing.T) {
 	n.Do(&amqp.BasicConsume{Queue: "jobs", NoAck: true})
 	n.wantDelivery("warm-up")
 	const messages = 100
-	before := s.frontEnds.requests.Answered()
+	answered := func() map[string]int64 {
+		counts := map[string]int64{}
+		for _, traffic := range s.frontEnds.requests.Traffic() {
+			counts[traffic.API] = int64(traffic.Times.Count())
+		}
+		return counts
+	}
+	before := answered()
 	for range messages {
 		n.must(n.Publish(amqpclient.Message{Key: "jobs", Body: "job"}))
 		n.wantDelivery("job")
 	}
-	after := s.frontEnds.requests.Answered()
+	after := answered()
 	maps.DeleteFunc(after, func(api string, count int64) bool {
 		return api == "Produce" || api == "ShareAcknowledge" || count-before[api] < messages/10
 	})

@@ -48,14 +48,6 @@ var (
 	UserState = Use{"each [limit at a node](#what-one-user-can-have)", 4, 16 * mib, math.MaxInt64}
 )
 
-// Uses returns the buffers and the limits on single things, in the order of the manual.
-func Uses() (buffers, single []Use) {
-	return []Use{
-		Requests, Compaction, PeerRequests, Journal, Deliveries, SQSRequests, AMQPMessages, Upload,
-		AppendsAhead, OpenBatches, CompactedReads, OffsetsReads, ArchiveTables,
-	}, []Use{LargestRequest, ConsolePage, InflatedBatch, UserState}
-}
-
 // Of returns the bytes of the use on a node with so much memory. 0 stands for an unknown amount.
 func (u Use) Of(memory int64) int64 {
 	if memory <= 0 {

@@ -17,7 +17,7 @@ func TestMaxReplicas(t *testing.T) {
 }
 
 func TestFullBuffersFitTogether(t *testing.T) {
-	buffers, _ := Uses()
+	buffers, _ := uses()
 	for _, memory := range []int64{400 * mib, 800 * mib, 64 << 30} {
 		sum := AMQPMessages.Of(memory) // the other direction
 		for _, u := range buffers {
@@ -40,11 +40,19 @@ func TestManualHasEachUse(t *testing.T) {
 		}
 		return fmt.Sprint(bytes/mib, " MiB")
 	}
-	buffers, single := Uses()
+	buffers, single := uses()
 	for _, u := range append(buffers, single...) {
 		row := fmt.Sprintf("| %s | 1/%d | %s | %s |", u.Name, u.Fraction, size(u.Least), size(u.Full))
 		if !strings.Contains(string(page), row) {
 			t.Errorf("the manual lacks the row\n%s", row)
 		}
 	}
+}
+
+// uses returns the buffers and the limits on single things, in the order of the manual.
+func uses() (buffers, single []Use) {
+	return []Use{
+		Requests, Compaction, PeerRequests, Journal, Deliveries, SQSRequests, AMQPMessages, Upload,
+		AppendsAhead, OpenBatches, CompactedReads, OffsetsReads, ArchiveTables,
+	}, []Use{LargestRequest, ConsolePage, InflatedBatch, UserState}
 }

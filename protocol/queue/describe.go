@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 	"time"
 
@@ -46,18 +45,6 @@ func (r letterRoute) targets() []string { return strings.Fields(r.behind) }
 
 // Done says whether the record at an offset is done. Without Decided it knows only those before Start.
 func (s *State) Done(offset int64) bool { return offset < s.Start || contains(s.Decided, offset) }
-
-// maxDecided is the number of ranges after which brokers cut Decided off: coordinator.MaxDecidedRanges.
-const maxDecided = 10_000
-
-// KnownEnd returns the offset from which on Done may be false for a record that is done, or
-// math.MaxInt64. Brokers tell only the first 10,000 ranges of Decided, and a fair queue can have more.
-func (s *State) KnownEnd() int64 {
-	if len(s.Decided) < maxDecided {
-		return math.MaxInt64
-	}
-	return s.Decided[len(s.Decided)-1].Last + 2 // the record behind a range is not done
-}
 
 // States holds the states of a group by topic and partition.
 type States map[string]map[int32]State

@@ -10,9 +10,11 @@
 // A queue is a topic with cleanup.policy=ack that is read by share groups (KIP-932). A received
 // message is hidden from others until its visibility timeout ends. Its [Receipt] is a word that any
 // process can acknowledge the message with. A [Member] keeps receiving and acknowledges with fewer
-// requests, for workers. A [Pool] is for servers that receive on behalf of many clients.
+// requests, for workers. [Queues.Release], [Queues.Reject] and [Queues.Extend] take receipts too. A
+// [Pool] is for servers that receive on behalf of many clients.
 //
-// For jobs there are fair queues ([Spec].Fair), per-key limits ([Limit]), priorities ([Priority]),
+// For jobs there are fair queues ([Spec].Fair), per-key limits ([Limit]), priorities ([High] and
+// [Low]),
 // delays of years ([Delay]) and [Queues.Cancel].
 //
 // For Kafka's share consumers a broker releases the received messages when the connection ends. For
@@ -22,6 +24,6 @@
 // A Member takes no part in the group's assignment. It fetches from the leaders of all partitions,
 // so a process that starts or ends causes no rebalance.
 //
-// Programs can rely on the names in this comment's example, and on those that docs/jobs.md,
+// Programs can rely on the names in this comment, and on those that docs/jobs.md,
 // docs/queues-reference.md and docs/schedules.md show. All other names may change in any release.
 package queue

@@ -18,12 +18,6 @@ const (
 	High   = Priority(priority.High)
 )
 
-// ParsePriority reads "high", "normal" or "low".
-func ParsePriority(text string) (Priority, error) {
-	level, err := priority.Parse(text)
-	return Priority(level), err
-}
-
 func (p Priority) String() string { return priority.Level(p).String() }
 
 // Header returns the header of a message with this priority.

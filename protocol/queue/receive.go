@@ -326,13 +326,6 @@ func (m *Member) Close(limit int) []Message {
 	return messages
 }
 
-// Leave ends a member at once, with its sessions at the brokers. The messages that Receive has returned
-// stay locked, and Queues.Settle takes their receipts.
-func (m *Member) Leave() {
-	m.cancel()
-	m.leave()
-}
-
 // leave ends the polls and the sessions of a member whose client stays connected.
 func (m *Member) leave() {
 	m.Close(0)

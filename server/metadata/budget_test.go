@@ -45,8 +45,7 @@ func declarations(topic TopicID) map[string][]declared {
 		"Brokers":      {{grow: BrokerRegistered{}, fixed: byBroker}},
 		"Unregistered": {{grow: BrokerUnregistered{}, fixed: byBroker}},
 		"Settings":     {{grow: settingsSet{}, fixed: byBroker}},
-		"TopicsByName": {{fixed: "an index of Topics"}},
-		"Topics": {
+		"topics": {
 			{bound: bounds.Replicas, grow: TopicCreated{Topic{ID: TopicID{7}, Name: "new", Partitions: partitions}}},
 			{bound: bounds.Replicas, grow: PartitionsAdded{Topic: topic, First: 1, Partitions: partitions}},
 			{bound: bounds.TopicConfigs, grow: ConfigChanged{Scope: ScopeTopic, Topic: topic, Value: new("1")}},
@@ -54,14 +53,14 @@ func declarations(topic TopicID) map[string][]declared {
 			{grow: PartitionChanged{}, fixed: "one replica for each broker"},
 		},
 		"BrokerConfigs": {{fixed: "brokerConfigs for each broker"}},
-		"GroupConfigs":  {{bound: bounds.GroupConfigs, grow: groupConfig("share.ordering")}},
+		"groupConfigs":  {{bound: bounds.GroupConfigs, grow: groupConfig("share.ordering")}},
 		"ClientMetrics": {{bound: bounds.ClientMetrics, grow: ConfigChanged{Scope: ScopeClientMetrics, Value: new("1")}}},
 		"Quotas":        {{bound: bounds.Quotas, grow: QuotaChanged{Key: "k", Value: new(1.0)}}},
 		"ACLs":          {{bound: bounds.ACLs, grow: ACLsCreated{[]acl.Binding{{Name: "n"}}}}},
 		"SCRAM":         {{bound: bounds.Users, grow: SCRAMChanged{User: "u", Credential: &SCRAMCredential{}}}},
 		"Tokens":        {{bound: bounds.Tokens, grow: TokenSet{DelegationToken{ID: "t"}}}},
 		"Routing":       {{bound: bounds.Routing, grow: routingChanged{routing.Change{Entry: &routing.Exchange{}}}}},
-		"Owners":        {{bound: bounds.Owners, grow: ownerChanged{"g", owner.TheRoute(), &owner.Owner{}}}},
+		"owners":        {{bound: bounds.Owners, grow: ownerChanged{"g", owner.TheRoute(), &owner.Owner{}}}},
 	}
 }
 

@@ -59,6 +59,3 @@ func (img *Image) Placement(queue string) queueing.Placement {
 		Keyless: keylimit.LimitsKeyless(img.GroupConfigs(queue)),
 	}
 }
-
-// Gathers says whether the messages of a queue that have no key and no id belong into partition 0.
-func (img *Image) Gathers(queue string) bool { return img.Placement(queue).Gathers() }

@@ -17,16 +17,6 @@ import (
 	"balsa/server/queue/delivery"
 )
 
-// CleanerStats counts the work of the log cleaner on this node since it started.
-type CleanerStats struct {
-	Compactions, Failures   int64
-	BytesRead, BytesWritten int64
-	BytesFreed              int64
-	RecordsRead             int64
-	RecordsRemoved          int64
-	Running                 int64 // compactions at this moment
-}
-
 // cleaner compacts the logs of a node's replicas (Kafka's log cleaner). Each partition's leader
 // decides how far its replicas compact their logs. For the partitions that this node leads, the
 // cleaner also makes these decisions.
@@ -38,8 +28,7 @@ type cleaner struct {
 	threads                     *semaphore
 	pace                        *timers.Pacer
 
-	compactions, failures, running                              atomic.Int64
-	bytesRead, bytesWritten, freed, recordsRead, recordsRemoved atomic.Int64
+	failures, bytesRead atomic.Int64 // since the start; tests read them
 }
 
 func newCleaner(m *Manager) *cleaner {
@@ -63,16 +52,6 @@ func (c *cleaner) configure(config metadata.CleanerConfig) {
 	c.pace.SetRate(config.BytesPerSecond)
 	notify(c.wake)
 	notify(c.decideNow)
-}
-
-// CleanerStats returns the cleaner's counters.
-func (m *Manager) CleanerStats() CleanerStats {
-	c := m.cleaner
-	return CleanerStats{
-		Compactions: c.compactions.Load(), Failures: c.failures.Load(), Running: c.running.Load(),
-		BytesRead: c.bytesRead.Load(), BytesWritten: c.bytesWritten.Load(), BytesFreed: c.freed.Load(),
-		RecordsRead: c.recordsRead.Load(), RecordsRemoved: c.recordsRemoved.Load(),
-	}
 }
 
 // RunCleaner decides about compactions and runs them until ctx ends. It also frees the finished
@@ -186,8 +165,6 @@ func (c *cleaner) compact(ctx context.Context, r *localReplica) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	c.running.Add(1)
-	defer c.running.Add(-1)
 	state := r.partition.compactionState()
 	args := log.CompactArgs{
 		To: state.to, DropTo: state.dropTo, Covered: state.index, Buffer: c.buffer(),
@@ -200,10 +177,9 @@ func (c *cleaner) compact(ctx context.Context, r *localReplica) bool {
 			done, err = r.plog.Compact(ctx, args)
 		}
 	}
-	c.count(&done)
+	c.bytesRead.Add(done.BytesRead)
 	switch {
 	case err == nil:
-		c.compactions.Add(1)
 		c.logCompaction(r, &done, c.m.Now().Sub(began))
 		return true
 	case errors.Is(err, log.ErrNotSaved):
@@ -213,14 +189,6 @@ func (c *cleaner) compact(ctx context.Context, r *localReplica) bool {
 		c.logFailure(r, err)
 	}
 	return false
-}
-
-func (c *cleaner) count(d *log.Compacted) {
-	c.bytesRead.Add(d.BytesRead)
-	c.bytesWritten.Add(d.BytesWritten)
-	c.freed.Add(d.BytesBefore - d.BytesAfter)
-	c.recordsRead.Add(d.RecordsRead)
-	c.recordsRemoved.Add(d.RecordsRead - d.RecordsKept)
 }
 
 func (c *cleaner) logCompaction(r *localReplica, d *log.Compacted, took time.Duration) {

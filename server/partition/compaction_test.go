@@ -172,9 +172,8 @@ func TestCompactionKeepsTheLastRecordOfEachKey(t *testing.T) {
 	f.see("4:b=2", "5:d=1", "8:c=2", "9:a")
 	f.restart()
 	f.see("4:b=2", "5:d=1", "8:c=2", "9:a")
-	stats := f.manager.CleanerStats()
-	if stats.Compactions != 0 || stats.Running != 0 { // since this start
-		t.Errorf("stats %+v", stats)
+	if read := f.manager.cleaner.bytesRead.Load(); read != 0 {
+		t.Errorf("the cleaner has read %d bytes since this start", read)
 	}
 	if f.partition().Size() != f.partition().plog.Size() {
 		t.Error("the size is not what is on the disk")

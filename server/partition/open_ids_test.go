@@ -41,7 +41,7 @@ func TestIDIsTakenUntilAllGroupsAreDone(t *testing.T) {
 	f.want("delivered", f.receive("m", 9), "a/1")
 	f.must(f.acknowledge("m", share.Accept, 0, 0))
 	f.wantOffset("one group is done", f.sendOnce(nil, message("1", "x")), 0)
-	cancelled, err := f.partition().Delivery().Cancel("second", 0)
+	cancelled, err := cancelRecord(f.partition().Delivery(), "second", 0)
 	f.must(err)
 	f.must(cancelled.Wait(t.Context()))
 	f.wantOffset("both are done", f.sendOnce(nil, message("1", "b")), 1)

@@ -139,8 +139,7 @@ func (c *cleaner) reclaim(ctx context.Context, r *localReplica) {
 		args, began := r.partition.reclaimArgs(), c.m.Now()
 		args.Throttle = c.pace.Wait
 		done, err := r.plog.Reclaim(ctx, args)
-		if c.count(&done); done.SegmentsWritten > 0 {
-			c.compactions.Add(1)
+		if c.bytesRead.Add(done.BytesRead); done.SegmentsWritten > 0 {
 			r.bell.Ring()
 			c.m.Logger.Debug("finished messages freed", "topic", r.partition.Topic, "partition", r.id.Partition,
 				"bytes before", done.BytesBefore, "bytes after", done.BytesAfter, "segments", done.SegmentsRead,

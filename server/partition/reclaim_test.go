@@ -86,8 +86,8 @@ func (f *heldQueue) tendEach(pause time.Duration) {
 			f.manager.cleaner.reclaim(f.t.Context(), r)
 		}
 	}
-	if stats := f.manager.CleanerStats(); stats.Failures > 0 {
-		f.t.Fatalf("the cleaner failed: %+v", stats)
+	if n := f.manager.cleaner.failures.Load(); n > 0 {
+		f.t.Fatalf("the cleaner failed %d times", n)
 	}
 }
 
@@ -218,7 +218,7 @@ func TestCancellationsAreRestated(t *testing.T) {
 	testHeldQueue(t, nil, func(f *heldQueue) {
 		f.image.Version++
 		f.enqueueBatch(value("done"), value("cancelled"))
-		d, err := f.partition().Delivery().Cancel(group, 1)
+		d, err := cancelRecord(f.partition().Delivery(), group, 1)
 		f.must(err)
 		f.must(d.Wait(f.t.Context()))
 		f.finish(group) // its window passes the cancelled job
@@ -230,7 +230,12 @@ func TestCancellationsAreRestated(t *testing.T) {
 				other.Apply(e.Index, e.Payload)
 			}
 		}
-		stateOf := func(e *delivery.Engine) []byte { return bytes.Join(slices.Collect(e.Stream()), nil) }
+		stateOf := func(e *delivery.Engine) (b []byte) {
+			for piece := range e.Stream() {
+				b = append(b, piece...)
+			}
+			return b
+		}
 		if bytes.Equal(stateOf(other), stateOf(f.manager.newDelivery(f.partition()))) {
 			t.Error("the restatement lacks the cancellation")
 		}
@@ -246,8 +251,9 @@ func TestAQueueThatDrainsSteadilyRewritesNothing(t *testing.T) {
 			f.must(f.acknowledge("m", share.Accept, first, first+49))
 			f.tendEach(reclaimPause / 15)
 		}
-		if state, stats := f.partition().reclaimState(), f.manager.CleanerStats(); state.index != 0 || stats.BytesRead > 0 {
-			f.t.Errorf("the leader has decided %+v, and the cleaner has done %+v", state, stats)
+		if state, read := f.partition().reclaimState(), f.manager.cleaner.bytesRead.Load(); state.index != 0 ||
+			read > 0 {
+			f.t.Errorf("the leader has decided %+v, and the cleaner has read %d bytes", state, read)
 		}
 	})
 }

@@ -16,7 +16,7 @@ import (
 func ticksOf2027() map[int64][]string {
 	ticks := map[int64][]string{}
 	add := func(name string, at time.Time) {
-		ticks[at.Unix()] = append(ticks[at.Unix()], schedule.TickID(name, at))
+		ticks[at.Unix()] = append(ticks[at.Unix()], tickID(name, at))
 	}
 	date := func(month time.Month, day, hour, minute int) time.Time {
 		return time.Date(2027, month, day, hour, minute, 0, 0, time.UTC)
@@ -214,7 +214,7 @@ func TestOverlappingTicksAreSkippedForGood(t *testing.T) {
 		want := func(when string, tick int) {
 			t.Helper()
 			got := w.work()
-			if got = append(got, w.work()...); !slices.Equal(got, []string{schedule.TickID("s", minute(tick))}) {
+			if got = append(got, w.work()...); !slices.Equal(got, []string{tickID("s", minute(tick))}) {
 				t.Errorf("%s: got %v, want only minute %d", when, got, tick)
 			}
 		}
@@ -270,8 +270,11 @@ func TestDisputedClockSendsNoTick(t *testing.T) {
 		w.setClock(start.Add(time.Minute))
 		w.disputed.Store(false)
 		time.Sleep(2 * longestSleep)
-		if got := w.work(); !slices.Equal(got, []string{schedule.TickID("s", start.Add(30*time.Second))}) {
+		if got := w.work(); !slices.Equal(got, []string{tickID("s", start.Add(30*time.Second))}) {
 			t.Errorf("with the right time: %v", got)
 		}
 	})
 }
+
+// tickID returns the value of schedule.IDHeader for a tick.
+func tickID(name string, tick time.Time) string { return name + "@" + tick.UTC().Format(time.RFC3339) }

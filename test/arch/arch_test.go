@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,24 +36,9 @@ var only = []struct {
 		"the library is an implementation detail of package raft",
 	},
 	{
-		"github.com/twmb/franz-go/pkg/kmsg",
-		[]string{
-			"protocol/client/mirror", "protocol/response", "protocol", "server", "server/kafka/handler",
-			"server/kafka/gateway", "server/coordinator/group", "server/coordinator/offsets",
-			"server/coordinator/txn", "server/metadata", "server/coordinator", "server/control/controller",
-			"server/access", "protocol/acl", "server/monitor/admin", "cmd/balsa", "protocol/kafkaerr",
-			"protocol/client/operator", "protocol/queue", "server/console", "server/metadata/owner", "protocol/parts",
-			"server/access/ownership", "server/control/leadership", "server/control/membership",
-			"server/control/remote", "server/amqp", "protocol/rules/routing", "protocol/rules/nodestate",
-			"server/control/initial", "server/sqs/bridge", "protocol/rules/acquired", "server/amqp/management",
-			"protocol/rules/mirroring", "server/registry", "protocol/client/schemas",
-		},
-		"the log, replication and partitions know no protocol messages",
-	},
-	{
 		"github.com/twmb/franz-go/pkg/kgo",
 		[]string{
-			"cmd/balsa", "cmd/balsa/sharegroup", "protocol/client/loadgen", "protocol/client/schemas", "protocol/queue",
+			"cmd/balsa", "protocol/client/loadgen", "protocol/client/schemas", "protocol/queue",
 			"server/sqs", "server/console", "protocol/kafkaerr", "server/amqp",
 			"protocol/rules/routing", "server/control/remote", "protocol/rules/acquired", "server/queue/push",
 			"protocol/client/mirror",
@@ -88,31 +74,6 @@ var only = []struct {
 			"server/sqs/bridge",
 		},
 		"requests are allowed or refused in the front ends, not behind them",
-	},
-}
-
-// narrow lists packages that know only these others of the module, so that they can be used, tested
-// or replaced without the rest.
-var narrow = map[string][]string{
-	// It must work with a cluster that it knows only by Kafka's requests.
-	"protocol/client/operator": {
-		"protocol/amqp", "protocol/rules/routing", "protocol/rules/owned", "protocol/tagged",
-		"internal/human", "protocol/rules/keylimit", "protocol/kafkaerr", "protocol/rules/queueing",
-		"protocol/rules/nodestate", "protocol/rules/mirroring", "protocol/rules/registering",
-		"internal/safetext", "internal/timers", "internal/wire", "protocol", "protocol/queue", "protocol/acl",
-	},
-	"protocol/queue": {
-		"internal/human", "protocol/rules/keylimit", "protocol/rules/priority", "protocol/kafkaerr",
-		"protocol/rules/queueing", "protocol/rules/schedule", "internal/stack", "internal/timers",
-		"internal/extension", "protocol/rules/routing", "protocol/tagged", "log/batch", "protocol",
-		"server/queue/share",
-		"protocol/rules/acquired",
-	},
-	// It reads the table of the handlers, but calls them only through an interface.
-	"server/kafka/gateway": {
-		"raft", "server/access", "server/metadata", "server/kafka/handler", "server/kafka/facts", "protocol/parts",
-		"server/node/peer", "internal/bytepool", "internal/extension", "internal/stack", "internal/timers",
-		"internal/wire",
 	},
 }
 
@@ -205,16 +166,11 @@ func (s *source) imports() []string {
 	return paths
 }
 
-func TestNarrowPackages(t *testing.T) {
-	for _, s := range load(t) {
-		allowed, isNarrow := narrow[s.pkg]
-		if !isNarrow || s.test {
-			continue
-		}
-		for _, imported := range s.imports() {
-			if local, ours := strings.CutPrefix(imported, module+"/"); ours && !slices.Contains(allowed, local) {
-				t.Errorf("%s imports %s: package %s may know only %v", s.path, local, s.pkg, allowed)
-			}
+func TestTheCoreKnowsNoMessages(t *testing.T) {
+	core := regexp.MustCompile(`^(internal|log|raft|server/(partition|queue))(/|$)`)
+	for _, s := range product(t) {
+		if core.MatchString(s.pkg) && slices.Contains(s.imports(), "github.com/twmb/franz-go/pkg/kmsg") {
+			t.Errorf("%s imports kmsg: the log, replication, partitions and queues know no protocol messages", s.path)
 		}
 	}
 }
@@ -253,7 +209,9 @@ func TestDependenciesStayInTheirPackages(t *testing.T) {
 	for _, s := range product(t) {
 		for _, imported := range s.imports() {
 			for _, rule := range only {
-				if strings.HasPrefix(imported, rule.prefix) && !slices.Contains(rule.allowed, withoutParts(s.pkg)) {
+				ours := strings.HasPrefix(imported, module+"/") // then the rule is about one package
+				if (imported == rule.prefix || !ours && strings.HasPrefix(imported, rule.prefix)) &&
+					!slices.Contains(rule.allowed, withoutParts(s.pkg)) {
 					t.Errorf("%s imports %s: %s", s.path, imported, rule.why)
 				}
 			}

@@ -2,6 +2,8 @@ package arch
 
 import (
 	"go/ast"
+	"go/parser"
+	"go/token"
 	"go/types"
 	"maps"
 	"path/filepath"
@@ -17,13 +19,26 @@ import (
 var forPrograms = []string{"broker", "server", "server/config", "protocol/queue"}
 
 // forTests lists exported names that only the tests of other packages use, with the reason for each.
-var forTests = map[string]string{}
+var forTests = map[string]string{
+	"log/vfs.Call": faults, "log/vfs.Changes": faults, "log/vfs.Delay": faults, "log/vfs.Fail": faults,
+	"log/vfs.Hold": faults, "log/vfs.Injected": faults, "log/vfs.Injection.Nth": faults,
+	"log/vfs.Injection.On": faults, "log/vfs.Injection.Under": faults, "log/vfs.Mem.Crash": faults,
+	"log/vfs.Mem.DropCache": faults, "log/vfs.Mem.Kill": faults,
+
+	"protocol/rules/bounds.Kinds":            "tests try each limit",
+	"protocol/client/loadgen.ProcessStopped": "the harness waits for a paused node",
+	"server.Server.Led":                      "the simulation checks the archive of each leader",
+	"server/control/leadership.View.Suspect": "the test of the probes needs replicas that are behind",
+}
+
+const faults = "tests and the simulation make the disk fail"
 
 // An exported name escapes the linter's search for unused code.
 func TestExportedNamesAreUsed(t *testing.T) {
 	all := typeChecked(t)
 	u := usesIn(all)
-	manual := wordsIn(t, "README.md", "docs/*.md", "examples/*/*.go", "test/compat/testdata/program/*.go")
+	manual := wordsIn(t, "README.md", "docs/*.md", "examples/*/*.go", "test/compat/testdata/program/*.go",
+		"protocol/queue/doc.go")
 	templates := wordsIn(t, "server/console/templates/*")
 	excused := map[string]bool{}
 	for _, p := range all {
@@ -55,10 +70,29 @@ func typeChecked(t *testing.T) []*packages.Package {
 			folders["./"+s.pkg] = true
 		}
 	}
-	all, err := packages.Load(&packages.Config{Dir: "../..", Mode: packages.LoadSyntax},
-		slices.Sorted(maps.Keys(folders))...)
-	if err != nil || packages.PrintErrors(all) > 0 {
-		t.Fatalf("the product does not compile: %v", err)
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Reading the libraries without the bodies of their functions is faster than compiling the product.
+	parse := func(files *token.FileSet, name string, text []byte) (*ast.File, error) {
+		file, err := parser.ParseFile(files, name, text, parser.SkipObjectResolution)
+		for i := 0; err == nil && i < len(file.Decls) && !strings.HasPrefix(name, root); i++ {
+			if f, ok := file.Decls[i].(*ast.FuncDecl); ok {
+				f.Body = nil
+			}
+		}
+		return file, err
+	}
+	config := &packages.Config{Dir: root, Mode: packages.LoadAllSyntax, ParseFile: parse}
+	all, err := packages.Load(config, slices.Sorted(maps.Keys(folders))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range all {
+		if len(p.Errors) > 0 {
+			t.Fatal(p.Errors)
+		}
 	}
 	return all
 }
@@ -142,7 +176,10 @@ func isAbstract(m *types.Func) bool {
 }
 
 // byConvention are methods that libraries call through interfaces without a name, or by reflection.
-var byConvention = []string{"Error", "Unwrap", "Is", "As", "Run", "Validate", "Help", "BeforeApply", "AfterApply"}
+var byConvention = []string{
+	"Error", "Unwrap", "Is", "MarshalText", "UnmarshalText",
+	"Run", "Validate", "Help", "BeforeReset", "BeforeApply", "AfterApply", // of commands
+}
 
 func (u uses) has(o types.Object) bool {
 	m, ok := o.(*types.Func)
@@ -156,10 +193,10 @@ func (u uses) has(o types.Object) bool {
 	return slices.Contains(byConvention, m.Name()) || slices.ContainsFunc(u.dynamic[m.Name()], alike)
 }
 
-// wordsIn returns the words that follow a dot or a backtick, in the files that match some patterns.
+// wordsIn returns the words that follow a dot, a backtick or a bracket, in the files that match some patterns.
 func wordsIn(t *testing.T, patterns ...string) map[string]bool {
 	t.Helper()
-	words, word := map[string]bool{}, regexp.MustCompile("[.`](\\w+)")
+	words, word := map[string]bool{}, regexp.MustCompile("[.`[](\\w+)")
 	for _, pattern := range patterns {
 		files, err := filepath.Glob(filepath.Join("..", "..", pattern))
 		if err != nil || len(files) == 0 {

@@ -47,9 +47,9 @@ func TestMatchingEndsEarly(t *testing.T) {
 	}
 	r := batch.Record{Headers: []batch.RecordHeader{{Key: []byte("v"), Value: []byte("a")}}}
 	done := make(chan struct{})
-	before := p.MatchesUntil(done, &r)
+	before := p.Matches(done, &r)
 	close(done)
-	if !before || p.MatchesUntil(done, &r) {
+	if !before || p.Matches(done, &r) {
 		t.Error("conditions are not compared until the end, and only until then")
 	}
 }

@@ -63,12 +63,12 @@ func TestMatches(t *testing.T) {
 			continue
 		}
 		for _, text := range test.yes {
-			if !p.Matches(record(text)) {
+			if !p.Matches(nil, record(text)) {
 				t.Errorf("%s does not match %q", test.policy, text)
 			}
 		}
 		for _, text := range test.no {
-			if p.Matches(record(text)) {
+			if p.Matches(nil, record(text)) {
 				t.Errorf("%s matches %q", test.policy, text)
 			}
 		}
@@ -150,10 +150,10 @@ func TestMatchesAllocatesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := record("trace=0123456789abcdef type=billing price=12.50 key=eu.a.b.x b=3")
-	if !p.Matches(r) {
+	if !p.Matches(nil, r) {
 		t.Fatal("it does not match")
 	}
-	if n := testing.AllocsPerRun(100, func() { p.Matches(r) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { p.Matches(nil, r) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
@@ -163,7 +163,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(`{"a": [{"numeric": [">", 1, "<", 5]}, {"cidr": "::/0"}]}`, "a=3")
 	f.Fuzz(func(_ *testing.T, policy, text string) {
 		if p, err := Parse(policy); err == nil {
-			p.Matches(record(text))
+			p.Matches(nil, record(text))
 		}
 	})
 }
@@ -175,6 +175,6 @@ func BenchmarkMatches(b *testing.B) {
 	}
 	r := record("trace=0123456789abcdef type=invoice price=12.50")
 	for b.Loop() {
-		p.Matches(r)
+		p.Matches(nil, r)
 	}
 }

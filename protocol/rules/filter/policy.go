@@ -49,11 +49,8 @@ func Parse(text string) (*Policy, error) {
 	return p.policy(json.RawMessage(text), 0)
 }
 
-// Matches says whether a record is wanted.
-func (p *Policy) Matches(r *batch.Record) bool { return p.MatchesUntil(nil, r) }
-
-// MatchesUntil is Matches, but gives up when done is closed. The result then means nothing.
-func (p *Policy) MatchesUntil(done <-chan struct{}, r *batch.Record) bool {
+// Matches says whether a record is wanted. It gives up when done is closed, and the result then means nothing.
+func (p *Policy) Matches(done <-chan struct{}, r *batch.Record) bool {
 	for i := range p.fields {
 		if !p.fields[i].matches(done, r) {
 			return false
@@ -69,7 +66,7 @@ func (p *Policy) MatchesUntil(done <-chan struct{}, r *batch.Record) bool {
 
 func anyMatches(done <-chan struct{}, alternatives []*Policy, r *batch.Record) bool {
 	for _, p := range alternatives {
-		if p.MatchesUntil(done, r) {
+		if p.Matches(done, r) {
 			return true
 		}
 	}

@@ -171,6 +171,3 @@ func CheckTyped[H ~Header](now time.Time, headers ...H) error {
 	}
 	return nil
 }
-
-// Ahead returns the delay that the headers so far ask for, in ms. It is 0 if they ask for none.
-func (c *HeaderChecker) Ahead() int64 { return max(0, c.delay.value, max(c.at.value, 0)-c.Now) }

@@ -62,8 +62,8 @@ func TestChecker(t *testing.T) {
 				refusal = err.Error()
 			}
 		}
-		if c.refusal == "" && (refusal != "" || checker.Ahead() != c.ahead) || !strings.Contains(refusal, c.refusal) {
-			t.Errorf("%q: %d ms ahead, refusal %q", c.headers, checker.Ahead(), refusal)
+		if c.refusal == "" && (refusal != "" || checker.ahead() != c.ahead) || !strings.Contains(refusal, c.refusal) {
+			t.Errorf("%q: %d ms ahead, refusal %q", c.headers, checker.ahead(), refusal)
 		}
 	}
 }
@@ -73,8 +73,11 @@ func FuzzChecker(f *testing.F) {
 	f.Add(DeliverAtHeader, []byte("2027-01-16T08:00:00Z"))
 	f.Fuzz(func(t *testing.T, name string, value []byte) {
 		c := HeaderChecker{Now: now}
-		if c.Add([]byte(name), value) == nil && c.Ahead() > MaxDelay.Milliseconds() {
-			t.Errorf("%d ms ahead", c.Ahead())
+		if c.Add([]byte(name), value) == nil && c.ahead() > MaxDelay.Milliseconds() {
+			t.Errorf("%d ms ahead", c.ahead())
 		}
 	})
 }
+
+// ahead returns the delay that the headers so far ask for, in ms.
+func (c *HeaderChecker) ahead() int64 { return max(0, c.delay.value, max(c.at.value, 0)-c.Now) }

@@ -31,9 +31,6 @@ type Header struct{ Name, Value string }
 // IsOrigin says whether a header is NameHeader or TickHeader.
 func IsOrigin(header string) bool { return header == NameHeader || header == TickHeader }
 
-// TickID returns the value of IDHeader for a tick.
-func TickID(name string, tick time.Time) string { return name + "@" + tick.UTC().Format(tickLayout) }
-
 // TickHeaders returns the headers of a tick's message.
 func (d *Definition) TickHeaders(name string, tick time.Time) []Header {
 	return d.headers(name, tick.UTC().Format(tickLayout))

@@ -3,7 +3,6 @@ package schedule
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestCheck(t *testing.T) {
@@ -41,9 +40,6 @@ func TestStoredForms(t *testing.T) {
 	}
 	if id := Producer("nightly", 7); id != 0x5c8e4240c6597cc2 || !IsProducer(id) || IsProducer(-1) || IsProducer(1<<40) {
 		t.Errorf("producer %#x", id)
-	}
-	if id := TickID("nightly", time.Date(2027, 3, 1, 3, 0, 0, 0, time.FixedZone("", 3600))); id != "nightly@2027-03-01T02:00:00Z" {
-		t.Error(id)
 	}
 }
 

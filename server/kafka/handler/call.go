@@ -74,17 +74,6 @@ type servedAPI struct {
 	meter meter
 }
 
-// Answered returns how many requests of each API this broker has answered, by the API's name.
-func (d *Dispatcher) Answered() map[string]int64 {
-	counts := make(map[string]int64)
-	for _, api := range d.served {
-		if api != nil {
-			counts[api.key.Name()] = int64(api.meter.times.Count())
-		}
-	}
-	return counts
-}
-
 // call is a request on its way through the broker. Requests of all protocols take the same way:
 // begin, then finish. The steps have this order:
 //

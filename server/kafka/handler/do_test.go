@@ -128,24 +128,12 @@ func TestDoLeavesTheRequestAlone(t *testing.T) {
 	}
 }
 
-func TestAnswered(t *testing.T) {
-	w := newWorld(t)
-	ask[*kmsg.ProduceResponse](w, smallProduce(-1))
-	if _, err := w.dispatcher.Do(t.Context(), alice, smallProduce(-1)); err != nil {
-		t.Fatal(err)
-	}
-	if counts := w.dispatcher.Answered(); counts["Produce"] != 2 || counts["Fetch"] != 0 || len(counts) != len(served) {
-		t.Errorf("%v", counts)
-	}
-}
-
 // The quota of a user counts for its requests, whatever its client id.
 func TestQuotaOfAUser(t *testing.T) {
 	w := newWorld(t)
-	w.image.Quotas[metadata.QuotaEntity{User: metadata.QuotaName{Match: metadata.QuotaNamed, Name: "alice"}}] =
-		map[string]float64{
-			metadata.QuotaProduceRate: 1,
-		}
+	w.image.Quotas[metadata.QuotaEntity{User: metadata.QuotaName{Match: metadata.QuotaNamed, Name: "alice"}}] = map[string]float64{
+		metadata.QuotaProduceRate: 1,
+	}
 	for _, test := range []struct {
 		user     string
 		throttle bool

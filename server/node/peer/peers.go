@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"balsa/internal/bytepool"
 	"balsa/internal/invariant"
@@ -33,34 +31,10 @@ type Peers struct {
 	linksMu sync.Mutex // guards links
 	links   map[raft.NodeID]link
 
-	calls   [len(services)]counters
 	buffers bytepool.Growing // for requests in envelopes
 
 	mu       sync.RWMutex
 	handlers map[uint8]any // func(context.Context, raft.NodeID, Q) (A, error), by service
-}
-
-type counters struct{ calls, failed, nanoseconds atomic.Int64 }
-
-// Count says how often a service of other brokers was called.
-type Count struct {
-	Service string
-	Calls   int64
-	Failed  int64
-	Time    time.Duration // that all calls took together
-}
-
-// Counts returns the numbers of calls since the start, for each service that was called.
-func (p *Peers) Counts() []Count {
-	var counts []Count
-	for service := range p.calls {
-		if c := &p.calls[service]; c.calls.Load() > 0 {
-			counts = append(counts, Count{
-				Name(uint8(service)), c.calls.Load(), c.failed.Load(), time.Duration(c.nanoseconds.Load()),
-			})
-		}
-	}
-	return counts
 }
 
 // New returns a Peers that neither sends nor compares a basis.
@@ -184,17 +158,13 @@ func CallEach[Q, A any, PQ message[Q], PA message[A]](
 func send[A any, PA message[A]](
 	ctx context.Context, p *Peers, to raft.NodeID, service uint8, request wire.Message,
 ) (answer A, err error) {
-	count, began := &p.calls[service], time.Now()
 	b, err := p.call(ctx, to, service, request)
-	count.calls.Add(1)
-	count.nanoseconds.Add(int64(time.Since(began)))
 	if err == nil {
 		err = Decode(b, PA(&answer))
 	}
 	if err == nil {
 		return answer, nil
 	}
-	count.failed.Add(1)
 	var zero A
 	if errors.Is(err, peererr.ErrNoService) {
 		err = fmt.Errorf("%w: %w", ErrNoService, err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -119,10 +118,6 @@ func TestCallFails(t *testing.T) {
 		peer.CallEach(t.Context(), one, []raft.NodeID{1, 2, 3}, newer, peer.Empty{}, func(node raft.NodeID, _ sample, err error) {
 			outcomes[node] = err
 		})
-		want := []peer.Count{{Service: "Quorum", Calls: 3, Failed: 3, Time: 2 * time.Second}, {Service: "Requests", Calls: 3, Failed: 3}}
-		if got := one.Counts(); !slices.Equal(got, want) {
-			t.Errorf("counted %+v, want %+v", got, want)
-		}
 		if len(outcomes) != 2 || !errors.Is(outcomes[2], peer.ErrNoService) || !errors.Is(outcomes[3], raft.ErrUnreachable) {
 			t.Errorf("called %v", outcomes)
 		}

@@ -11,15 +11,10 @@ import (
 	"balsa/server/queue/share"
 )
 
-// Cancel makes a group skip a record that waits for its delivery. The record gets no dead letter.
+// changeRecord promotes a record, or makes a group skip it without a dead letter.
 //
 // Errors: INVALID_RECORD_STATE if the record is in flight or done, or if there is none at this offset;
 // NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, KAFKA_STORAGE_ERROR.
-func (e *Engine) Cancel(group string, offset log.Offset) (*Decision, error) {
-	return e.changeRecord(&AcknowledgeArgs{Group: group, Cancel: true}, offset)
-}
-
-// changeRecord cancels or promotes a record. Errors are those of Cancel.
 func (e *Engine) changeRecord(a *AcknowledgeArgs, offset log.Offset) (*Decision, error) {
 	group := a.Group
 	freed := e.FreedBelow != nil && offset < e.FreedBelow() && e.Done(offset)

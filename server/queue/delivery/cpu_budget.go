@@ -90,7 +90,7 @@ func (b *cpuBudget) wants(policy *filter.Policy, r *batch.Record) bool {
 		return false
 	}
 	b.left, b.compared = b.left-cost, true
-	return policy.MatchesUntil(b.done, r)
+	return policy.Matches(b.done, r)
 }
 
 // isSpent reports whether a record was too costly. b is nil in a read without a filter.

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -389,7 +388,11 @@ func withHeader(r batch.Record, name, value string) batch.Record {
 // snapshot returns the replicated state as a restart would read it.
 func (f *fixture) snapshot() Snapshot {
 	f.t.Helper()
-	s, err := DecodeSnapshot(&wire.Decoder{B: bytes.Join(slices.Collect(f.engine.Stream()), nil)}, true)
+	var b []byte
+	for piece := range f.engine.Stream() {
+		b = append(b, piece...)
+	}
+	s, err := DecodeSnapshot(&wire.Decoder{B: b}, true)
 	f.must(err)
 	return s
 }

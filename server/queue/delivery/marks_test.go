@@ -184,3 +184,7 @@ func TestNumericPriorityEndsTheResponse(t *testing.T) {
 	f.want("first", f.acquire("m", 500), "2/1")
 	f.want("then", f.acquire("m", 500), "0/1", "1/1")
 }
+
+func cancelRecord(e *Engine, group string, o log.Offset) (*Decision, error) {
+	return e.Acknowledge(AcknowledgeArgs{Group: group, Cancel: true, Acks: []share.Ack{{First: o, Last: o}}})
+}

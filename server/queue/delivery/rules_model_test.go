@@ -283,7 +283,7 @@ func (m *rulesModel) acknowledgeSome() {
 
 func (m *rulesModel) cancel() {
 	o := m.IntN(len(m.messages) + 1)
-	_, err := m.engine.Cancel(group, log.Offset(o))
+	_, err := cancelRecord(m.engine, group, log.Offset(o))
 	waits := o < len(m.messages) && m.messages[o].wanted && !m.messages[o].done && m.messages[o].member == ""
 	switch {
 	case err == nil && waits:

@@ -305,7 +305,10 @@ func TestCancel(t *testing.T) {
 		offset log.Offset
 		want   string
 	}{{0, ""}, {0, "cancelled already"}, {1, "in flight"}, {2, "no message"}, {3, "no message"}} {
-		if _, err := f.engine.Cancel(group, c.offset); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if _, err := cancelRecord(
+			f.engine, group, c.offset,
+		); (err == nil) != (c.want == "") ||
+			err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("offset %d: %v, want %q", c.offset, err, c.want)
 		}
 		if c.want == "" {
@@ -323,7 +326,7 @@ func TestCancelKeepsTheCountsOfEarlierOffsets(t *testing.T) {
 		f.write(nil, first)
 		f.writeDuplicate()
 		f.produce("cancelled")
-		d, err := f.engine.Cancel(group, 2)
+		d, err := cancelRecord(f.engine, group, 2)
 		f.must(err)
 		f.must(d.Wait(t.Context()))
 		p, err := f.engine.Progress(group, 0)

@@ -253,7 +253,7 @@ func TestReportLeavesOutCancelledRecords(t *testing.T) {
 	f.keyed("aaaaa")
 	f.want("one is in flight", f.acquire("m", 9), "0/1")
 	for _, o := range []log.Offset{2, 4} {
-		_, err := f.engine.Cancel(group, o)
+		_, err := cancelRecord(f.engine, group, o)
 		f.must(err)
 	}
 	if r, _ := f.engine.Report(group, 5); r.Held[keylimit.ByInFlight] != 2 {
