@@ -14,11 +14,6 @@ import (
 
 var errDirectoryJoins = errors.New("the metadata group has not admitted its data directory yet")
 
-// DeclineAdmission does nothing.
-//
-// Deprecated: a directory joins only because its operator has said so. Open it as a joiner only then.
-func (h *Host) DeclineAdmission(bool) {}
-
 // admitLearner tells a joining replica up to which entry it must catch up to become a full member.
 //
 // That entry is written after the replica's directory is in this node's roster. So every replica with

@@ -169,7 +169,7 @@ func TestOnlyUpToDateReplicaLeadsAgain(t *testing.T) {
 }
 
 // noElections is a Timing with which no replica starts an election by itself during a test.
-var noElections = Timing{Heartbeat: time.Hour, Election: time.Hour, Lease: time.Minute, Commit: 20 * time.Millisecond}
+var noElections = Timing{Heartbeat: time.Hour, Lease: time.Minute, Commit: 20 * time.Millisecond}
 
 // When a node dies, groups without a leader need an election, too, not only the groups that it led.
 func TestGroupsWithoutALeaderStandWhenANodeDies(t *testing.T) {

@@ -133,7 +133,7 @@ func (r *recorder) last() log.Index {
 
 // quick has short timeouts for tests on one machine. They are long enough for a busy one.
 var quick = Timing{
-	Heartbeat: time.Second, Election: time.Second, Lease: 800 * time.Millisecond,
+	Heartbeat: time.Second, Lease: 800 * time.Millisecond,
 	Commit: 20 * time.Millisecond,
 }
 

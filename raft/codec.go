@@ -24,7 +24,7 @@ func decodeBody(body []byte, m wire.Message) error {
 
 // frameErr marks an error of decoding as an link.ErrMalformed. An implausible term is well formed.
 func frameErr(err error) error {
-	if err == nil || errors.Is(err, link.ErrMalformed) || errors.Is(err, ErrTerm) {
+	if err == nil || errors.Is(err, link.ErrMalformed) || errors.Is(err, errTerm) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", link.ErrMalformed, err)

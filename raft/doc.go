@@ -20,7 +20,7 @@
 //     Group.TakenOut.
 //
 //   - Once a group has admitted a node's new data directory, the node's earlier directories count in
-//     none of that group's majorities, see Host.Replaced.
+//     none of that group's majorities, see Host.Refusal.
 //
 // The connections are in package internal/link, and the roster and the stamps in internal/directory.
 //

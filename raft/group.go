@@ -196,7 +196,7 @@ func (g *Group) TransferLeadership(ctx context.Context, to NodeID) error {
 	}
 	// After a failed transfer the library refuses proposals until the target has answered, or
 	// voteTimeout is over.
-	for err != nil && g.raft.State() == hraft.Leader && errors.Is(g.await(g.trans.ctx, g.raft.Barrier(0)), ErrNotLeader) {
+	for err != nil && g.raft.State() == hraft.Leader && errors.Is(g.Barrier(g.trans.ctx), ErrNotLeader) {
 		time.Sleep(transferPoll)
 	}
 	return err

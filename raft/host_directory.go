@@ -94,22 +94,6 @@ func (h *Host) RefusedPeers() (nodes []NodeID) {
 	return nodes
 }
 
-// Replaced returns a channel that is closed when Refusal first wraps ErrReplaced.
-//
-// Deprecated: use Refusal, which also shows when the refusal ends.
-func (h *Host) Replaced() <-chan struct{} {
-	replaced, _ := h.directory.EverRefused()
-	return replaced
-}
-
-// Forgot returns a channel that is closed when Refusal first wraps ErrForgot.
-//
-// Deprecated: use Refusal, which also shows when the refusal ends.
-func (h *Host) Forgot() <-chan struct{} {
-	_, forgot := h.directory.EverRefused()
-	return forgot
-}
-
 // Admitted returns a channel that is closed when the data directory is a member of its cluster: it is
 // a founder, or the metadata group has admitted it. A joining node must found no group before that.
 func (h *Host) Admitted() <-chan struct{} { return h.directory.Admitted() }
@@ -118,11 +102,7 @@ func (h *Host) Admitted() <-chan struct{} { return h.directory.Admitted() }
 type Directory struct {
 	ID      uint64 `json:"id"`
 	Joining bool   `json:"joining,omitempty"`
-	// Listed says that the roster names this directory, so the node's earlier ones are refused.
-	//
-	// Deprecated: use Joining, which says whether the directory is admitted.
-	Listed bool   `json:"listed,omitempty"`
-	Term   uint64 `json:"term,omitempty"` // the latest one in the roster
+	Term    uint64 `json:"term,omitempty"` // the latest one in the roster
 	// Refused says that Host.Refusal is not nil. Forked adds that the directory's metadata may have entries
 	// that the cluster's never had. Without it, that log is only shorter.
 	Refused bool `json:"refused,omitempty"`
@@ -141,7 +121,7 @@ func (h *Host) Directory() Directory {
 		d.Lost = refusal.Lost()
 	}
 	for _, e := range r.Joined {
-		d.Listed, d.Term = d.Listed || e.ID == r.ID, max(d.Term, e.Term)
+		d.Term = max(d.Term, e.Term)
 	}
 	return d
 }

@@ -203,11 +203,6 @@ func (g *Group) Incarnation() uint64 {
 	return g.joiner.incarnation
 }
 
-// Life is the former name of Incarnation.
-//
-// Deprecated: use Incarnation.
-func (g *Group) Life() uint64 { return g.Incarnation() }
-
 // Joining reports whether the replica started with nothing and has no vote yet.
 func (g *Group) Joining() bool { return g.joiner.joining.Load() }
 

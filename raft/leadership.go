@@ -113,7 +113,7 @@ func (e *leadershipEvents) observe(g *Group) {
 // in its own term, it has applied everything from before.
 func (e *leadershipEvents) makeReady(g *Group, epoch log.Epoch) {
 	for g.raft.State() == hraft.Leader && g.raft.CurrentTerm() == uint64(epoch) {
-		if g.await(g.trans.ctx, g.raft.Barrier(0)) == nil {
+		if g.Barrier(g.trans.ctx) == nil {
 			e.tell(leadershipNews{group: g, epoch: epoch})
 			return
 		}

@@ -156,7 +156,7 @@ func TestForgetfulNodeDoesNotVote(t *testing.T) {
 	lagging.start()
 	for range 20 { // the lagging replica would win with that vote
 		lagging.group.Campaign()
-		time.Sleep(quick.Election / 20)
+		time.Sleep(quick.Heartbeat / 20)
 		if l := lagging.group.Leadership(); l.Leader == lagging.id {
 			t.Fatal("a replica that lacks acknowledged records was elected")
 		}
@@ -211,7 +211,7 @@ func TestRemovedReplicaDoesNotDisturb(t *testing.T) {
 	want = append(want, c.write("b", 50)...)
 	for range 10 {
 		removed.group.Campaign()
-		time.Sleep(quick.Election / 10)
+		time.Sleep(quick.Heartbeat / 10)
 	}
 	want = append(want, c.write("c", 5)...)
 	if got := leader.group.Leadership(); got.Leader != leader.id || got.Epoch != epoch {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// ErrTerm means that a message has a term that no election can have led to.
-var ErrTerm = errors.New("implausible term")
+// errTerm means that a message has a term that no election can have led to.
+var errTerm = errors.New("implausible term")
 
 const (
 	// termsPerSecond is more than elections take place in the long run. At this rate the terms reach
@@ -30,7 +30,7 @@ func highestTerm(now time.Time) uint64 {
 // checkTerm returns an error if a term is implausible.
 func checkTerm(term uint64) error {
 	if highest := highestTerm(time.Now()); term > highest {
-		return fmt.Errorf("%w %d: at most %d can have been reached by now; check the clocks, and who can connect to the peer port", ErrTerm, term, highest)
+		return fmt.Errorf("%w %d: at most %d can have been reached by now; check the clocks, and who can connect to the peer port", errTerm, term, highest)
 	}
 	return nil
 }

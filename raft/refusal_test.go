@@ -103,7 +103,7 @@ func TestRefusalOutlastsItsWitness(t *testing.T) {
 			t.Error("a leader without the acknowledged entries is elected")
 		}
 		c.join(witness) // an empty disk takes no objection back
-		time.Sleep(10 * quick.Election)
+		time.Sleep(10 * quick.Heartbeat)
 		c.wantRefusal(n, ErrForgot)
 	})
 }
@@ -164,7 +164,7 @@ func TestLostNodesThatReturnStayOut(t *testing.T) {
 		time.Sleep(3 * directory.StampInterval)
 		c.wantRefusal(c.nodes[0], nil)
 		c.down(c.nodes[0])
-		time.Sleep(10 * quick.Election)
+		time.Sleep(10 * quick.Heartbeat)
 		for _, n := range c.nodes[1:] {
 			if c.wantRefusal(n, ErrReplaced); n.group.leads() || c.metadata[n].leads() {
 				t.Errorf("the lost node %d leads", n.id)

@@ -97,7 +97,7 @@ func TestTermNeverFalls(t *testing.T) {
 	n := c.nodes[0]
 	n.stop()
 	slow := quick
-	slow.Heartbeat, slow.Election = 30*time.Second, 30*time.Second // so that no replica starts an election by itself
+	slow.Heartbeat = 30 * time.Second // so that no replica starts an election by itself
 	host, err := NewHost(HostConfig{
 		Node: 1, Dir: n.dir, Logger: slog.New(slog.DiscardHandler), Timing: slow,
 		Dial: func(context.Context, NodeID, int) (net.Conn, error) { return nil, errors.New("no network here") },

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"balsa/raft/internal/link"
-	"balsa/raft/peererr"
 )
 
 // This file has what serves only to talk to nodes of release 0.5.
@@ -27,7 +26,7 @@ func withMalformedText(text string) string {
 func reasonInText(text string) error {
 	switch {
 	case strings.HasPrefix(text, noServiceText):
-		return peererr.ErrNoService
+		return ErrNoService
 	case strings.Contains(text, malformedText):
 		return link.ErrMalformed
 	}

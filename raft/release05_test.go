@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"balsa/raft/internal/link"
-	"balsa/raft/peererr"
 )
 
 func TestErrorTextsOfRelease05(t *testing.T) {
@@ -13,7 +12,7 @@ func TestErrorTextsOfRelease05(t *testing.T) {
 		text         string
 		sent, reason error
 	}{
-		{"no service 7 on node 2", noServiceError{7, 2}, peererr.ErrNoService},
+		{"no service 7 on node 2", noServiceError{7, 2}, ErrNoService},
 		{"malformed frame: cut", frameErr(errors.New("cut")), link.ErrMalformed},
 	} {
 		if got := string(encodeError(c.sent)[1:]); got != c.text {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"balsa/raft/internal/link"
-	"balsa/raft/peererr"
 )
 
 // Codes of errors that the caller recognizes with errors.Is. A code is the first byte of an error
@@ -31,7 +30,7 @@ func (e *RemoteError) Error() string { return "remote: " + e.Text }
 func (e *RemoteError) Unwrap() error {
 	switch e.code {
 	case codeNoService:
-		return peererr.ErrNoService
+		return ErrNoService
 	case codeMalformed:
 		return link.ErrMalformed
 	}
@@ -48,7 +47,7 @@ func (e noServiceError) Error() string {
 	return fmt.Sprintf("%s%d on node %d", noServiceText, e.service, e.node)
 }
 
-func (noServiceError) Unwrap() error { return peererr.ErrNoService }
+func (noServiceError) Unwrap() error { return ErrNoService }
 
 // encodeError returns the body of a frameError: a code, then a text for people.
 func encodeError(err error) []byte {

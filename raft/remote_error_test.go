@@ -7,13 +7,12 @@ import (
 	"testing"
 
 	"balsa/raft/internal/link"
-	"balsa/raft/peererr"
 )
 
 func TestRemoteErrorsHaveCodes(t *testing.T) {
 	for want, sent := range map[error]error{
-		peererr.ErrNoService: noServiceError{7, 2},
-		link.ErrMalformed:    fmt.Errorf("%w: entry 3", link.ErrMalformed),
+		ErrNoService:      noServiceError{7, 2},
+		link.ErrMalformed: fmt.Errorf("%w: entry 3", link.ErrMalformed),
 	} {
 		body := encodeError(sent)
 		reworded := append(body[:1:1], "other words"...)
@@ -28,10 +27,10 @@ func TestServiceCannotPassNoServiceOn(t *testing.T) {
 	h := &Host{node: 2}
 	_, local := h.Call(context.Background(), 2, 7, nil)
 	for _, inner := range []error{local, decodeError(encodeError(noServiceError{7, 3}))} {
-		if !errors.Is(inner, peererr.ErrNoService) {
+		if !errors.Is(inner, ErrNoService) {
 			t.Errorf("%v is not ErrNoService", inner)
 		}
-		if err := decodeError(encodeError(inner)); errors.Is(err, peererr.ErrNoService) {
+		if err := decodeError(encodeError(inner)); errors.Is(err, ErrNoService) {
 			t.Errorf("a service that returns %q seems to be missing", inner)
 		}
 	}

@@ -140,7 +140,7 @@ func TestReplacedDirectoryMakesNoMajority(t *testing.T) {
 		for _, old := range []testDisk{founder, joiner} {
 			current := c.swap(n, old)
 			c.up(behind, n)
-			time.Sleep(10 * quick.Election)
+			time.Sleep(10 * quick.Heartbeat)
 			if behind.group.leads() || n.group.leads() || !isReplaced(n) {
 				t.Fatalf("leader: %d; the old machine knows: %t", behind.group.Leadership().Leader, isReplaced(n))
 			}
@@ -163,7 +163,7 @@ func TestNodeThatMissedAReplacementLearnsOfItFromAnyPeer(t *testing.T) {
 		c.up(absent, n)
 		eventually(t, "the two connect", func() bool { return absent.host.Alive(n.id) && n.host.Alive(absent.id) })
 		c.up(witness)
-		time.Sleep(10 * quick.Election)
+		time.Sleep(10 * quick.Heartbeat)
 		for _, m := range []*testNode{absent, witness, n} {
 			if m.group.leads() || c.metadata[m].leads() {
 				t.Errorf("node %d was elected with the vote of the replaced directory", m.id)

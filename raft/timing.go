@@ -12,10 +12,6 @@ type Timing struct {
 	// silent for two thirds of Heartbeat counts as dead. The default is 3 s. It matters only for
 	// hung machines and broken cables: the death of a process is noticed at once, see peerDied.
 	Heartbeat time.Duration
-	// Election has no effect: candidates try by rank, see campaign.
-	//
-	// Deprecated: leave it 0.
-	Election time.Duration
 	// Lease is how long a leader may be without a majority before it steps down. The default is 2.5
 	// seconds.
 	Lease time.Duration

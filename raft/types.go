@@ -105,6 +105,9 @@ var (
 	// replica must not vote: it no longer knows which entries it acknowledged, so its vote could
 	// elect a leader that lacks them.
 	ErrLostLog = errors.New("the log of a replica that took part before is missing")
+	// ErrNoService means that the called node has not registered the service, so it has not carried out
+	// the request. A third node that passes a call on also passes this error back.
+	ErrNoService = errors.New("the node has no such service")
 	// ErrUnreachable means that there is no connection to the node.
 	ErrUnreachable = link.ErrUnreachable
 )

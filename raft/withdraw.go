@@ -26,11 +26,6 @@ func (h *Host) updateWithdrawn() {
 	h.withdrawn.Store(h.Refusal() != nil || h.sick.Load() || h.held.Load())
 }
 
-// DeclineLeaderships does nothing.
-//
-// Deprecated: the other nodes know why this one should not lead, and decide by themselves.
-func (h *Host) DeclineLeaderships(bool) {}
-
 // Stalled reports whether a write of any replica has been under way for more than five seconds.
 func (h *Host) Stalled() bool {
 	return slices.ContainsFunc(h.openGroups(), func(g *Group) bool { return g.disk.hangs() })

@@ -63,14 +63,14 @@ const (
 	prefixLen = 12
 )
 
-// Bits of the attributes. AttrInternal is balsa's own; Kafka has given no meaning to that bit.
+// Bits of the attributes. attrInternal is balsa's own; Kafka has given no meaning to that bit.
 const (
 	AttrCodec         = 0x07
 	AttrLogAppendTime = 0x08
 	AttrTransactional = 0x10
 	AttrControl       = 0x20
 	AttrDeleteHorizon = 0x40
-	AttrInternal      = 1 << 14
+	attrInternal      = 1 << 14
 )
 
 // NoTimestamp is the timestamp of a record that has none.
@@ -97,7 +97,7 @@ func (b Batch) Attributes() int16 { return int16(binary.BigEndian.Uint16(b[posAt
 func (b Batch) Codec() Codec { return Codec(b.Attributes() & AttrCodec) }
 
 // IsInternal returns whether b is an internal batch, which consumers never see.
-func (b Batch) IsInternal() bool { return b.Attributes()&AttrInternal != 0 }
+func (b Batch) IsInternal() bool { return b.Attributes()&attrInternal != 0 }
 
 // Payload returns the bytes behind the header, as a sub-slice.
 func (b Batch) Payload() []byte { return b[HeaderLen:] }

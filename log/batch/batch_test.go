@@ -35,7 +35,7 @@ func TestRoundTripOfEveryCodec(t *testing.T) {
 		for _, shape := range []struct{ n, size int }{{1, 0}, {3, 10}, {500, 100}, {3, 100_000}} {
 			t.Run(fmt.Sprintf("%s/%dx%d", c, shape.n, shape.size), func(t *testing.T) {
 				b, records := sample(t, c, shape.n, shape.size)
-				s, err := Validate(b, Limits{})
+				s, err := Inspect(b, Limits{}, Inspection{})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -80,7 +80,7 @@ func TestInternalIsPureAndConsumesNothing(t *testing.T) {
 	if !b.CheckCRC() || string(b.InternalPayload()) != "members" || !b.IsInternal() {
 		t.Error("payload or CRC wrong")
 	}
-	if _, err := Validate(b, Limits{}); !errors.Is(err, ErrInvalidRecord) {
+	if _, err := Inspect(b, Limits{}, Inspection{}); !errors.Is(err, ErrInvalidRecord) {
 		t.Errorf("a client's internal batch: %v", err)
 	}
 }
@@ -88,7 +88,7 @@ func TestInternalIsPureAndConsumesNothing(t *testing.T) {
 func TestBuildAndValues(t *testing.T) {
 	want := [][]byte{[]byte("a"), nil, {}, bytes.Repeat([]byte("x"), 300)}
 	b := Build(want, 77)
-	if _, err := Validate(b, Limits{}); err != nil {
+	if _, err := Inspect(b, Limits{}, Inspection{}); err != nil {
 		t.Fatal(err)
 	}
 	got, err := b.Values()

@@ -45,7 +45,7 @@ func FuzzValidate(f *testing.F) {
 			b[posMagic] = Magic
 			Batch(b).seal()
 		}
-		s, err := Validate(b, Limits{MaxInflate: 1 << 20})
+		s, err := Inspect(b, Limits{MaxInflate: 1 << 20}, Inspection{})
 		if err != nil {
 			return
 		}

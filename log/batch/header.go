@@ -55,7 +55,7 @@ func ParseHeader(b []byte) (Header, error) {
 
 // checkKind sets Kind and checks the fields whose values depend on it.
 func (h *Header) checkKind() error {
-	if h.Attributes&AttrInternal == 0 {
+	if h.Attributes&attrInternal == 0 {
 		if h.LastOffsetDelta < 0 || h.Count < 0 {
 			return fmt.Errorf("%w: last offset delta %d, %d records", ErrInvalidRecord, h.LastOffsetDelta, h.Count)
 		}

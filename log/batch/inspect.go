@@ -24,22 +24,6 @@ type Inspector interface {
 	Record(index int32, key []byte)
 }
 
-// Inspect checks a batch from a producer, and trusts nothing in it. These are the requirements:
-//
-//   - b is exactly one batch of format 2, and its CRC is right.
-//   - It uses nothing that clients may not use: control and internal batches, unknown attributes.
-//   - Its records are well-formed, have the offset deltas 0..n-1 and fill it exactly.
-//   - No record has more than 100,000 headers.
-//
-// Compressed records are decompressed piece by piece and never held as a whole. As in Kafka, the
-// attribute for log append time is accepted and has no meaning: the caller sets it.
-//
-// An Inspector sees keys and headers on the way, so a compressed batch is decompressed only once.
-//
-// Errors wrap ErrCorrupt, ErrInvalidRecord, ErrInvalidTimestamp, ErrUnsupportedFormat,
-// ErrUnsupportedCodec or ErrTooLarge.
-func Inspect(b []byte, limits Limits, in Inspection) (Summary, error) { return validate(b, limits, in) }
-
 // wants says whether a header is wanted. p begins with its key, including the length.
 func (in *Inspection) wants(p []byte) bool {
 	n, at := varint(p, 0)

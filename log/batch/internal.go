@@ -34,7 +34,7 @@ const MaxGap = 4096
 // version may have written them.
 const maxKind = 255
 
-const internalAttributes = AttrControl | AttrInternal
+const internalAttributes = AttrControl | attrInternal
 
 // Internal makes an internal batch, which consumes no offset (lastOffsetDelta -1, count 0). The
 // kind is stored in the field producerEpoch. The result depends on kind and payload only, so that

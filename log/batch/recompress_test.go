@@ -64,7 +64,7 @@ func TestRecompress(t *testing.T) {
 					if !bytes.Equal(b, sent) {
 						t.Fatalf("%s to %s: the producer's batch was changed", from, to)
 					}
-					if _, err := Validate(got, Limits{}); err != nil || got.Codec() != to {
+					if _, err := Inspect(got, Limits{}, Inspection{}); err != nil || got.Codec() != to {
 						t.Errorf("%s to %s at level %d, %d bytes: became %s, %v", from, to, level, size, got.Codec(), err)
 					}
 					if !slices.Equal(readAll(t, got), readAll(t, b)) {

@@ -41,11 +41,6 @@ type Summary struct {
 	HasHeaderPrefix bool
 }
 
-// Validate checks a batch from a producer.
-//
-// Deprecated: use Inspect with a zero Inspection.
-func Validate(b []byte, limits Limits) (Summary, error) { return validate(b, limits, Inspection{}) }
-
 // checkWhole checks that b is exactly one undamaged batch within the limit of size.
 func checkWhole(b []byte, limits Limits) (Header, error) {
 	if limits.MaxBytes > 0 && len(b) > limits.MaxBytes {
@@ -64,7 +59,21 @@ func checkWhole(b []byte, limits Limits) (Header, error) {
 	return h, nil
 }
 
-func validate(b []byte, limits Limits, in Inspection) (Summary, error) {
+// Inspect checks a batch from a producer, and trusts nothing in it. These are the requirements:
+//
+//   - b is exactly one batch of format 2, and its CRC is right.
+//   - It uses nothing that clients may not use: control and internal batches, unknown attributes.
+//   - Its records are well-formed, have the offset deltas 0..n-1 and fill it exactly.
+//   - No record has more than 100,000 headers.
+//
+// Compressed records are decompressed piece by piece and never held as a whole. As in Kafka, the
+// attribute for log append time is accepted and has no meaning: the caller sets it.
+//
+// An Inspector sees keys and headers on the way, so a compressed batch is decompressed only once.
+//
+// Errors wrap ErrCorrupt, ErrInvalidRecord, ErrInvalidTimestamp, ErrUnsupportedFormat,
+// ErrUnsupportedCodec or ErrTooLarge.
+func Inspect(b []byte, limits Limits, in Inspection) (Summary, error) {
 	h, err := checkWhole(b, limits)
 	if err != nil {
 		return Summary{}, err
@@ -89,7 +98,7 @@ func validate(b []byte, limits Limits, in Inspection) (Summary, error) {
 func checkProduced(h Header, limits Limits) error {
 	const allowed = AttrCodec | AttrLogAppendTime | AttrTransactional
 	switch {
-	case h.Attributes&AttrInternal != 0 || h.Attributes&AttrControl != 0:
+	case h.Attributes&attrInternal != 0 || h.Attributes&AttrControl != 0:
 		return fmt.Errorf("%w: clients may not write control batches", ErrInvalidRecord)
 	case h.Attributes&^allowed != 0:
 		return fmt.Errorf("%w: attributes %#x", ErrInvalidRecord, h.Attributes)

@@ -68,7 +68,7 @@ func TestValidateRefuses(t *testing.T) {
 		{"magic 3", edit(good, true, putByte(posMagic, 3)), ErrUnsupportedFormat},
 		{"control", edit(good, false, put16(posAttributes, AttrControl)), ErrInvalidRecord},
 		{"internal", Internal(KindNoop, nil), ErrInvalidRecord},
-		{"internal bit", edit(good, false, put16(posAttributes, AttrInternal)), ErrInvalidRecord},
+		{"internal bit", edit(good, false, put16(posAttributes, attrInternal)), ErrInvalidRecord},
 		{"delete horizon", edit(good, false, put16(posAttributes, AttrDeleteHorizon)), ErrInvalidRecord},
 		{"unknown attribute", edit(good, false, put16(posAttributes, 1<<9)), ErrInvalidRecord},
 		{"codec 5", edit(good, false, put16(posAttributes, 5)), ErrUnsupportedCodec},
@@ -110,7 +110,7 @@ func TestValidateRefuses(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			if _, err := Validate(tc.b, Limits{}); !errors.Is(err, tc.want) {
+			if _, err := Inspect(tc.b, Limits{}, Inspection{}); !errors.Is(err, tc.want) {
 				t.Errorf("got %v, want %v", err, tc.want)
 			}
 		})
@@ -119,7 +119,7 @@ func TestValidateRefuses(t *testing.T) {
 		"good": good, "by hand": withRecords(1, 12, 0, 0, 0, 1, 1, 0),
 		"log append time": edit(good, false, put16(posAttributes, AttrLogAppendTime)),
 	} {
-		if _, err := Validate(b, Limits{}); err != nil {
+		if _, err := Inspect(b, Limits{}, Inspection{}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -144,7 +144,7 @@ func TestValidateTimestamps(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := Validate(b, Limits{})
+		s, err := Inspect(b, Limits{}, Inspection{})
 		if !errors.Is(err, tc.want) || s.MinTimestamp != tc.least || s.MaxTimestamp != tc.most {
 			t.Errorf("%d, %d: %+v, %v", tc.first, tc.second, s, err)
 		}
@@ -168,7 +168,7 @@ func TestLimits(t *testing.T) {
 		{Limits{MaxInflate: inflated}, nil},
 		{Limits{MaxInflate: inflated - 1}, ErrTooLarge},
 	} {
-		if _, err := Validate(b, tc.limits); !errors.Is(err, tc.want) {
+		if _, err := Inspect(b, tc.limits, Inspection{}); !errors.Is(err, tc.want) {
 			t.Errorf("%+v: %v", tc.limits, err)
 		}
 	}
@@ -242,7 +242,7 @@ func BenchmarkValidate(b *testing.B) {
 				b.SetBytes(int64(len(batch)))
 				b.ReportAllocs()
 				for b.Loop() {
-					if _, err := Validate(batch, Limits{}); err != nil {
+					if _, err := Inspect(batch, Limits{}, Inspection{}); err != nil {
 						b.Fatal(err)
 					}
 				}
@@ -258,7 +258,7 @@ func BenchmarkValidateCompressed(b *testing.B) {
 			b.SetBytes(1_000_000)
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := Validate(batch, Limits{}); err != nil {
+				if _, err := Inspect(batch, Limits{}, Inspection{}); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -273,7 +273,7 @@ func TestHeadersAreLimited(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := Validate(b, Limits{}); !errors.Is(err, want) {
+			if _, err := Inspect(b, Limits{}, Inspection{}); !errors.Is(err, want) {
 				t.Errorf("%v, %d headers: %v", codec, headers, err)
 			}
 		}

@@ -123,7 +123,7 @@ func TestWriteRepairsTheFile(t *testing.T) {
 			must(t, os.WriteFile(o.Path, damaged, 0o600))
 			must(t, o.put("second"))
 			o.checkFile(t)
-			if kept, err := os.ReadFile(o.Path + DamagedSuffix); err != nil || !bytes.Equal(kept, damaged) {
+			if kept, err := os.ReadFile(o.Path + damagedSuffix); err != nil || !bytes.Equal(kept, damaged) {
 				t.Errorf("the damaged file is not kept: %v", err)
 			}
 		})

@@ -21,8 +21,8 @@ import (
 	"balsa/internal/diskerr"
 )
 
-// DamagedSuffix ends the name under which Replace keeps the previous file. Only the latest one is kept.
-const DamagedSuffix = ".damaged"
+// damagedSuffix ends the name under which Replace keeps the previous file. Only the latest one is kept.
+const damagedSuffix = ".damaged"
 
 // File is a bbolt file whose owner has the whole content in memory, and reads only from there. If the
 // file is damaged while it is open, File writes it anew. Calls must not overlap, except those of Damage.
@@ -72,7 +72,7 @@ func (f *File[DB]) Open() (err error) {
 }
 
 // Replace writes the owner's content to a new file, and opens it. A crash leaves the previous file or the new
-// one. keep says whether the previous file stays, see DamagedSuffix.
+// one. keep says whether the previous file stays, see damagedSuffix.
 func (f *File[DB]) Replace(keep bool) error {
 	fresh := f.Path + ".new"
 	if err := f.create(fresh); err != nil {
@@ -80,8 +80,8 @@ func (f *File[DB]) Replace(keep bool) error {
 		return fmt.Errorf("write %s: %w", fresh, err)
 	}
 	if keep { // the content is safe in the new file, so a file system without links is no obstacle
-		_ = os.Remove(f.Path + DamagedSuffix)
-		_ = os.Link(f.Path, f.Path+DamagedSuffix)
+		_ = os.Remove(f.Path + damagedSuffix)
+		_ = os.Link(f.Path, f.Path+damagedSuffix)
 	}
 	_ = f.close() // that file is given up
 	if err := os.Rename(fresh, f.Path); err != nil {

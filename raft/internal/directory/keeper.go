@@ -56,8 +56,7 @@ func Open(c Config) (k *Keeper, err error) {
 	if err := k.openFolders(); err != nil {
 		return nil, err
 	}
-	o := &k.objections
-	o.by, o.replaced, o.forgot = map[int32]objection{}, make(chan struct{}), make(chan struct{})
+	k.objections.by = map[int32]objection{}
 	k.updateRefusal()
 	return k, k.openStamps()
 }

@@ -70,9 +70,8 @@ func (o objection) judge(own *Roster, cluster string) *Refusal {
 type objections struct {
 	verdict atomic.Pointer[Refusal] // nil: the directory is accepted
 
-	mu               sync.Mutex // guards the fields below, and changes of verdict
-	by               map[int32]objection
-	replaced, forgot chan struct{} // see Keeper.EverRefused
+	mu sync.Mutex // guards the fields below, and changes of verdict
+	by map[int32]objection
 }
 
 // examine returns a peer's evidence against this node's directory, which is usually none. It returns an
@@ -169,15 +168,7 @@ func (k *Keeper) updateRefusal() bool {
 			verdict, r.By = r, from
 		}
 	}
-	before := o.verdict.Swap(verdict)
-	switch {
-	case verdict == nil:
-	case errors.Is(verdict.err, ErrReplaced):
-		closeOnce(o.replaced)
-	default:
-		closeOnce(o.forgot)
-	}
-	return before == nil && verdict != nil
+	return o.verdict.Swap(verdict) == nil && verdict != nil
 }
 
 // Refused returns the reason why the cluster refuses this node's directory at present, or nil. It wraps
@@ -194,8 +185,3 @@ func (k *Keeper) Verdict() *Refusal { return k.objections.verdict.Load() }
 
 // Lost reports whether the refusal comes from a recovery.
 func (r *Refusal) Lost() bool { return errors.Is(r.err, givenUpError{}) }
-
-// EverRefused returns the channels that are closed when the refusal first wraps ErrReplaced, and ErrForgot.
-func (k *Keeper) EverRefused() (replaced, forgot <-chan struct{}) {
-	return k.objections.replaced, k.objections.forgot
-}

@@ -18,8 +18,8 @@ const LostID ID = 2
 type State uint8
 
 const (
-	// Unopened means that the node has not decided between the next two states yet.
-	Unopened State = iota
+	// unopened means that the node has not decided between the next two states yet.
+	unopened State = iota
 	// Joining means that the cluster has not admitted the directory. All its replicas are joiners.
 	Joining
 	// Member means that the directory founded the cluster, or was admitted.

@@ -31,7 +31,7 @@ type rosterStore struct {
 // first change.
 func openRosterStore(self func() Node, stable Store, id ID, changed func(),
 ) (*rosterStore, error) {
-	r := &Roster{ID: id, State: Unopened}
+	r := &Roster{ID: id, State: unopened}
 	if err := stable.Read(rosterKey, r); err != nil {
 		return nil, fmt.Errorf("read the roster from the term store: %w", err)
 	}
@@ -76,16 +76,11 @@ func (s *rosterStore) change(f func(*Roster) *Roster) error {
 func (s *rosterStore) publish(r *Roster) {
 	s.current.Store(r)
 	if r.State == Member && s.checkSelf() == nil {
-		closeOnce(s.admitted)
-	}
-}
-
-// closeOnce closes a channel that may be closed already. Calls for one channel must not overlap.
-func closeOnce(c chan struct{}) {
-	select {
-	case <-c:
-	default:
-		close(c)
+		select {
+		case <-s.admitted:
+		default:
+			close(s.admitted)
+		}
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"balsa/raft"
-	"balsa/raft/peererr"
 	"balsa/server/node/peer"
 )
 
@@ -30,11 +29,11 @@ func TestCallsGoAroundABrokenLink(t *testing.T) {
 		}
 		transports[2].Handle(peer.Markers, echo)
 		transports[3].Offer()
-		call("before the offer", peer.Markers, peererr.ErrNoService)
+		call("before the offer", peer.Markers, raft.ErrNoService)
 		w.Cut(1, 2)
 		call("without a route", peer.Markers, raft.ErrUnreachable)
 		time.Sleep(lasting)
-		call("by the route, before the offer", peer.Markers, peererr.ErrNoService)
+		call("by the route, before the offer", peer.Markers, raft.ErrNoService)
 		transports[2].Offer()
 		transports[2].Handle(peer.InSync, echo)
 		call("by the route", peer.Markers, nil)

@@ -11,7 +11,6 @@ import (
 	"balsa/internal/invariant"
 	"balsa/internal/wire"
 	"balsa/raft"
-	"balsa/raft/peererr"
 )
 
 // Transport carries encoded messages between the brokers. It is implemented by raft.Host.
@@ -166,7 +165,7 @@ func send[A any, PA message[A]](
 		return answer, nil
 	}
 	var zero A
-	if errors.Is(err, peererr.ErrNoService) {
+	if errors.Is(err, raft.ErrNoService) {
 		err = fmt.Errorf("%w: %w", ErrNoService, err)
 	}
 	if !errors.Is(err, raft.ErrUnreachable) && !errors.Is(ctx.Err(), context.Canceled) {

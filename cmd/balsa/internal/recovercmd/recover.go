@@ -17,7 +17,6 @@ import (
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/recoveryplan"
 	"balsa/raft"
-	"balsa/raft/peererr"
 	"balsa/server"
 	"balsa/server/config"
 	"balsa/server/platform"
@@ -96,7 +95,7 @@ func (c *Cmd) ask(ctx context.Context, std *cli.Streams, settings *config.Config
 	switch remote, refused := errors.AsType[*raft.RemoteError](err); {
 	case err == nil || ctx.Err() != nil:
 		return plan, ctx.Err()
-	case errors.Is(err, peererr.ErrNoService):
+	case errors.Is(err, raft.ErrNoService):
 		return plan, cli.Failf("try again, or upgrade the surviving nodes first",
 			"the node at %s is still starting, or runs an earlier release", address)
 	case kafkaerr.NotEncrypted.In(err.Error()):

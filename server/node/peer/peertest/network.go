@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"balsa/raft"
-	"balsa/raft/peererr"
 	"balsa/server/node/peer"
 )
 
@@ -89,7 +88,7 @@ func (t transport) Call(ctx context.Context, to raft.NodeID, service uint8, payl
 	}
 	if answer == nil {
 		remote := &raft.RemoteError{Text: fmt.Sprintf("service %d on node %d", service, to)}
-		return nil, fmt.Errorf("%w: %w", peererr.ErrNoService, remote)
+		return nil, fmt.Errorf("%w: %w", raft.ErrNoService, remote)
 	}
 	b, err := answer(ctx, t.node, payload)
 	for _, known := range []error{raft.ErrNotLeader, raft.ErrUnknownGroup, raft.ErrClosed} {
