@@ -17,13 +17,13 @@ const clockSlack = time.Minute
 // have no timestamps. A time that cannot be right is set to now, in the file system too, so that
 // the segment expires retention.ms from now. ok is false if the file system has no times.
 func (l *Log) lastWritten(s *segment, now time.Time) (t time.Time, ok bool) {
-	t, err := vfs.ModTime(l.fs.FS, s.data.path)
+	t, err := l.fs.ModTime(s.data.path)
 	if err != nil {
 		return t, false
 	}
 	if t.Before(earliestFileTime) || t.Sub(now) > clockSlack {
 		t = now
-		err = vfs.SetModTime(l.fs.FS, s.data.path, now)
+		err = l.fs.SetModTime(s.data.path, now)
 	}
 	return t, err == nil
 }
@@ -38,11 +38,11 @@ func (f *lazyFile) keepTime(needed bool, change func() error) error {
 	if !needed {
 		return change()
 	}
-	was, unknown := vfs.ModTime(f.disk.FS, f.path)
+	was, unknown := f.disk.ModTime(f.path)
 	if err := change(); err != nil || unknown != nil {
 		return err
 	}
-	_ = vfs.SetModTime(f.disk.FS, f.path, was) // if it fails the segment expires later
+	_ = f.disk.SetModTime(f.path, was) // if it fails the segment expires later
 	return nil
 }
 
@@ -52,7 +52,7 @@ func (f *lazyFile) keepTime(needed bool, change func() error) error {
 func inheritTime(fs vfs.FS, old []*segment, next *segment) {
 	var newest time.Time
 	for _, s := range old {
-		t, err := vfs.ModTime(fs, s.data.path)
+		t, err := fs.ModTime(s.data.path)
 		if err != nil {
 			return
 		}
@@ -60,5 +60,5 @@ func inheritTime(fs vfs.FS, old []*segment, next *segment) {
 			newest = t
 		}
 	}
-	_ = vfs.SetModTime(fs, next.data.path, newest) // if it fails the segment expires later
+	_ = fs.SetModTime(next.data.path, newest) // if it fails the segment expires later
 }

@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"balsa/log/batch"
-	"balsa/log/vfs"
 )
 
 // written sets the time at which the file of segment k was last written.
 func written(t *testing.T, l *Log, k int, at time.Time) {
 	t.Helper()
-	if err := vfs.SetModTime(l.fs.FS, l.segments[k].data.path, at); err != nil {
+	if err := l.fs.SetModTime(l.segments[k].data.path, at); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -68,7 +67,7 @@ func TestHousekeepingKeepsFileTimes(t *testing.T) {
 	}
 	check := func(what string, k int) {
 		t.Helper()
-		if got, err := vfs.ModTime(l.fs.FS, l.segments[k].data.path); err != nil || !got.Equal(old) {
+		if got, err := l.fs.ModTime(l.segments[k].data.path); err != nil || !got.Equal(old) {
 			t.Errorf("%s: the file's time is %v, %v, want %v", what, got, err, old)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"net"
 	"slices"
@@ -120,7 +121,12 @@ func (r *recorder) Restore(state []byte) error {
 	return nil
 }
 
-func (r *recorder) LeadershipChanged(Leadership) {}
+func (r *recorder) StreamSnapshot() iter.Seq[[]byte] { return slices.Values([][]byte{r.Snapshot()}) }
+
+func (*recorder) LeadershipChanged(Leadership)  {}
+func (*recorder) Verify([]byte) error           { return nil }
+func (*recorder) ClusterOf([]byte, bool) string { return "" }
+func (*recorder) Err() error                    { return nil }
 
 func (r *recorder) last() log.Index {
 	r.mu.Lock()

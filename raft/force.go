@@ -153,7 +153,7 @@ func (g *Group) admitItself() error {
 
 // Load gives an empty state machine the snapshot and the entries of the replica up to last, whether they
 // are committed or not. A node without a majority does not learn which ones are.
-func (m *Metadata) Load(machine StateMachine, last log.Index) error {
+func (m *Metadata) Load(machine MetadataMachine, last log.Index) error {
 	state, next := newMetadataState(machine, nil), uint64(1)
 	snapshots, err := m.store.List()
 	if err != nil {

@@ -35,7 +35,7 @@ type Group struct {
 	snaps *snapshotStore
 
 	ephemeral  *ephemeral // nil in a group with the library
-	machine    StateMachine
+	machine    machine
 	disposable bool
 	joiner     joiner
 	unreadable atomic.Bool       // see SetUnreadable

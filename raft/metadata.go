@@ -41,10 +41,10 @@ type Metadata struct {
 // use. Its files stay unchanged until a leader has admitted it, see Metadata.Rebuilding.
 //
 // Call it before Open, because it decides whether the data directory is a member of the cluster.
-func (h *Host) OpenMetadata(dir string, members []NodeID, machine StateMachine) (*Metadata, error) {
+func (h *Host) OpenMetadata(dir string, members []NodeID, machine MetadataMachine) (*Metadata, error) {
 	g := h.newGroup(MetadataGroup, machine)
 	m := &Metadata{
-		Group: g, store: newMetadataStore(dir, metadataCheck{machine}, g.logger), trimmer: &trimmer{group: g},
+		Group: g, store: newMetadataStore(dir, metadataCheck{machine.Verify}, g.logger), trimmer: &trimmer{group: g},
 		machine: newMetadataState(machine, func() { g.trans.committed.wake() }),
 	}
 	g.fsm, g.joiner.store = m.machine, m.store
@@ -88,7 +88,7 @@ func (m *Metadata) start(members []NodeID) error {
 func (m *Metadata) openStore(members []NodeID) error {
 	stored, err := readMetadata(m.store.dir, m.store.check)
 	if err == nil {
-		err = stored.checkOwn(m.store.dir, m.host.cluster(), m.store.check.machine)
+		err = stored.checkOwn(m.store.dir, m.host.cluster(), m.machine.machine.ClusterOf)
 	}
 	if err == nil {
 		err = m.checkStop(stored)

@@ -19,25 +19,9 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// verifier is a StateMachine of the metadata group whose entries and snapshots have their own checksums.
-type verifier interface {
-	// Verify returns an error if the payload of an entry, or a snapshot, is damaged.
-	Verify(b []byte) error
-	// Err returns an error once the state machine has met intact data that it cannot read. It applies
-	// nothing from then on.
-	Err() error
-}
-
 // metadataCheck verifies the data of the metadata group.
 type metadataCheck struct {
-	machine StateMachine // may be nil
-}
-
-func (c metadataCheck) payload(b []byte) error {
-	if v, ok := c.machine.(verifier); ok {
-		return v.Verify(b)
-	}
-	return nil
+	payload func([]byte) error // MetadataMachine.Verify
 }
 
 // errLaterRelease marks intact data that this release cannot read.
@@ -133,7 +117,7 @@ func (g *Group) checkAppend(from NodeID, req *hraft.AppendEntriesRequest) error 
 		if l.Term > req.Term {
 			return g.refuseMetadata(from, fmt.Errorf("entry %d has a later term than its leader", l.Index))
 		}
-		if err := (metadataCheck{g.machine}).entry(l, before); err != nil {
+		if err := g.joiner.store.check.entry(l, before); err != nil {
 			return g.refuseMetadata(from, err)
 		}
 		before = l.Term
@@ -150,7 +134,7 @@ func (h *Host) checkInstall(ctx context.Context, from NodeID, r *snapshotRequest
 	if err != nil {
 		return err
 	}
-	err = errors.Join(checkEncodedMembers(r.install.Configuration), metadataCheck{g.machine}.payload(r.snapshot))
+	err = errors.Join(checkEncodedMembers(r.install.Configuration), g.joiner.store.check.payload(r.snapshot))
 	if r.install.SnapshotVersion != hraft.SnapshotVersionMax || r.install.LastLogTerm > r.install.Term {
 		err = errors.New("its version or term is wrong")
 	}

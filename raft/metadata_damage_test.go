@@ -119,7 +119,7 @@ func TestScrubRepairsTheFilesOfALeader(t *testing.T) {
 			t.Errorf("the leader would send %q, %v", last.Data, err)
 		}
 		time.Sleep(scrubPause + time.Second)
-		_, err := readMetadata(n.dir, metadataCheck{})
+		_, err := readMetadata(n.dir, metadataCheck{(&recorder{}).Verify})
 		if noError(t, err, leader.Damage()); len(contentOf(t, terms)) == 0 {
 			t.Error("the term store is still empty")
 		}
@@ -145,8 +145,6 @@ func TestLeaderThatCannotRepairItsFileMakesWay(t *testing.T) {
 
 // picky is a state machine whose payloads are damaged if they say so.
 type picky struct{ recorder }
-
-func (*picky) Err() error { return nil }
 
 func (*picky) Verify(b []byte) error {
 	if string(b) == "damaged" {

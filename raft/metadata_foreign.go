@@ -6,22 +6,15 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// clusterNamer is a StateMachine of the metadata group whose data names its cluster.
-type clusterNamer interface {
-	// ClusterOf returns the id that a snapshot or the payload of an entry gives the cluster, or "".
-	ClusterOf(b []byte, isSnapshot bool) string
-}
-
 // checkOwn returns an error if the stored metadata is that of another cluster than own, which may be "". Raft
 // would not notice, because two clusters use the same indexes and terms.
-func (s *storedMetadata) checkOwn(dir, own string, machine StateMachine) error {
-	namer, ok := machine.(clusterNamer)
-	if !ok || own == "" {
+func (s *storedMetadata) checkOwn(dir, own string, clusterOf func(b []byte, isSnapshot bool) string) error {
+	if own == "" {
 		return nil
 	}
-	found := s.founded(own, namer)
+	found := s.founded(own, clusterOf)
 	if s.snapshot != nil && (found == "" || found == own) {
-		found = namer.ClusterOf(s.snapshot.state, true)
+		found = clusterOf(s.snapshot.state, true)
 	}
 	if found == "" || found == own {
 		return nil
@@ -33,7 +26,7 @@ func (s *storedMetadata) checkOwn(dir, own string, machine StateMachine) error {
 
 // founded returns the cluster that the first entries name, or "" if they were trimmed. It prefers own,
 // because each of the first leaders may have proposed an id.
-func (s *storedMetadata) founded(own string, namer clusterNamer) (id string) {
+func (s *storedMetadata) founded(own string, clusterOf func([]byte, bool) string) (id string) {
 	if len(s.entries) == 0 || s.entries[0].Index != 1 {
 		return ""
 	}
@@ -41,7 +34,7 @@ func (s *storedMetadata) founded(own string, namer clusterNamer) (id string) {
 		if l.Type != hraft.LogCommand {
 			continue
 		}
-		if named := namer.ClusterOf(l.Data, false); named == own {
+		if named := clusterOf(l.Data, false); named == own {
 			return own
 		} else if id == "" {
 			id = named

@@ -12,23 +12,23 @@ import (
 	"balsa/log/batch"
 )
 
-// metadataState is the hraft.FSM of the metadata's StateMachine.
+// metadataState is the hraft.FSM of a MetadataMachine.
 type metadataState struct {
 	mu      sync.Mutex // the library may call Snapshot during Apply
-	machine StateMachine
+	machine MetadataMachine
 	// applying is called before each entry is applied. It may be nil.
 	applying func()
 	halted   chan struct{} // see Metadata.Halted
 }
 
-func newMetadataState(machine StateMachine, applying func()) *metadataState {
+func newMetadataState(machine MetadataMachine, applying func()) *metadataState {
 	return &metadataState{machine: machine, applying: applying, halted: make(chan struct{})}
 }
 
 // err returns the reason why the state machine has halted, or nil.
 func (f *metadataState) err() error {
-	if v, ok := f.machine.(verifier); ok && v.Err() != nil {
-		return fmt.Errorf("%w; %w", v.Err(), errLaterRelease)
+	if err := f.machine.Err(); err != nil {
+		return fmt.Errorf("%w; %w", err, errLaterRelease)
 	}
 	return nil
 }

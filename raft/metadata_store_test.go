@@ -85,7 +85,7 @@ func testEntry(index uint64) *hraft.Log {
 
 func openTestStore(t *testing.T, dir string) *metadataStore {
 	t.Helper()
-	s := newMetadataStore(dir, metadataCheck{}, slog.New(slog.DiscardHandler))
+	s := newMetadataStore(dir, metadataCheck{(&recorder{}).Verify}, slog.New(slog.DiscardHandler))
 	stored, err := readMetadata(dir, s.check)
 	noError(t, err)
 	noError(t, s.open(stored))

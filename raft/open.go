@@ -89,9 +89,9 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 	return g, h.startGroup(g, h.timing.config(false), store, stable, g.snaps)
 }
 
-func (h *Host) newGroup(id GroupID, machine StateMachine) *Group {
+func (h *Host) newGroup(id GroupID, m machine) *Group {
 	g := &Group{
-		id: id, host: h, logger: h.logger.With("group", id), machine: machine,
+		id: id, host: h, logger: h.logger.With("group", id), machine: m,
 		inflight: semaphore.NewWeighted(inflightBytes), stopped: make(chan struct{}),
 	}
 	g.proposals.release, g.proposals.times = g.inflight.Release, &h.commits

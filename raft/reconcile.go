@@ -119,10 +119,7 @@ func (g *Group) groupView(ctx context.Context, target Target) groupView {
 	defer cancel()
 	o := groupView{
 		self: g.host.node, target: target, members: g.Members(), replicas: map[NodeID]replicaView{},
-		short: map[NodeID]bool{},
-	}
-	if c, ok := g.machine.(Compacted); ok {
-		o.compacted = c.Compacted()
+		short: map[NodeID]bool{}, compacted: g.state != nil && g.state.machine.Compacted(),
 	}
 	o.replicas[o.self] = replicaView{report: report{condition: g.fullCondition()}, caughtUp: true}
 	nodes := slices.Concat(target.Voters, target.Learners)

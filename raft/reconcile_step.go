@@ -11,7 +11,8 @@ type groupView struct {
 	target   Target
 	members  []Member
 	replicas map[NodeID]replicaView // of all members and all nodes in target
-	// compacted means that the log may lack entries that a returning replica needs, see Compacted.
+	// compacted means that the log may lack entries that a returning replica needs, see
+	// StateMachine.Compacted.
 	compacted bool
 	// short contains the nodes whose disks are nearly full.
 	short map[NodeID]bool

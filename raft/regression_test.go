@@ -120,8 +120,9 @@ func TestTermNeverFalls(t *testing.T) {
 		t.Fatal(err)
 	}
 	stable := &slowStable{StableStore: inner, at: term + 1, hit: make(chan struct{}), release: make(chan struct{})}
-	g := host.newGroup(c.id, &recorder{})
-	store, err := g.prepare(GroupConfig{ID: c.id, Log: plog, Checkpoint: checkpoint, Machine: g.machine})
+	state := &recorder{}
+	g := host.newGroup(c.id, state)
+	store, err := g.prepare(GroupConfig{ID: c.id, Log: plog, Checkpoint: checkpoint, Machine: state})
 	if err != nil {
 		t.Fatal(err)
 	}

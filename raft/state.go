@@ -62,8 +62,8 @@ func (f *replicaState) ApplyBatch(logs []*hraft.Log) []any {
 			entries = f.appendEntry(entries, l)
 		}
 	}
-	if r, ok := f.machine.(Reindexer); ok && len(covered) > 0 {
-		r.Reindex(covered)
+	if len(covered) > 0 {
+		f.machine.Reindex(covered)
 	}
 	if len(entries) > 0 {
 		f.machine.Apply(entries)
@@ -176,7 +176,7 @@ func (f *replicaState) captureStream() (position, iter.Seq[[]byte]) {
 	defer f.mu.Unlock()
 	f.skipUnapplied()
 	p := position{index: log.Index(f.store.applied.Load()), machineIndex: f.applied, config: f.config, configIndex: f.configIndex}
-	return p, StreamSnapshot(f.machine)
+	return p, f.machine.StreamSnapshot()
 }
 
 // skipUnapplied advances applied over committed no-ops and barriers, which the library does not

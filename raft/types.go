@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -138,54 +137,51 @@ type Leadership struct {
 	Ready bool
 }
 
-// StateMachine applies the entries of a group. Apply, Snapshot and Restore are never called
-// concurrently.
-type StateMachine interface {
+// machine is what the state machines of all groups have. Apply, Restore and the method that makes a
+// snapshot are never called concurrently.
+type machine interface {
 	// Apply takes committed entries in order, each exactly once since the restored state. It
 	// receives data and balsa's own internal entries, but not those of Raft. An entry of kind
 	// batch.KindGap stands for entries that compaction removed, and may come more than once. Apply
 	// must be deterministic: it uses no clock, no randomness and no I/O.
 	Apply(entries []Entry)
-	// Snapshot returns the state after the last Apply. The bytes carry a version, and Restore needs
-	// nothing else.
-	Snapshot() []byte
 	// Restore replaces the state. A nil state is the empty one.
 	Restore(state []byte) error
 	// LeadershipChanged is called in order, from one goroutine per host. It must not block.
 	LeadershipChanged(Leadership)
 }
 
-// Reindexer is a StateMachine that also keeps an index of its log. A follower that fell behind the
-// log start receives the leader's state first, and then the log from its start. The state already
-// contains the effects of the first of these entries. They go to Reindex instead of Apply, in
-// order.
-type Reindexer interface {
-	Reindex(entries []Entry)
-}
-
-// Streamer is a StateMachine whose state can be large. A checkpoint writes it piece by piece, and
-// does not hold up Apply meanwhile.
-type Streamer interface {
-	// StreamSnapshot is called in place of Snapshot. Each iteration of the result yields the same
-	// bytes as Snapshot at the time of the call. Later entries do not change them. A piece is valid
-	// until the next.
+// StateMachine applies the entries of a partition or of a coordinator shard.
+type StateMachine interface {
+	machine
+	// StreamSnapshot returns the state after the last Apply. The bytes carry a version, and Restore
+	// needs nothing else. They come in pieces, so that a checkpoint of a large state does not hold up
+	// Apply. Each iteration yields the same bytes, whatever was applied since the call. A piece is
+	// valid until the next.
 	StreamSnapshot() iter.Seq[[]byte]
-}
-
-// StreamSnapshot returns the snapshot of any StateMachine as a Streamer does.
-func StreamSnapshot(m StateMachine) iter.Seq[[]byte] {
-	if s, ok := m.(Streamer); ok {
-		return s.StreamSnapshot()
-	}
-	return slices.Values([][]byte{m.Snapshot()})
-}
-
-// Compacted is a StateMachine whose log is compacted. Compaction can remove an entry that revokes
-// another, once all members have removed the other. A replica that was not a member meanwhile may
-// still have that other entry. So if it comes back, it must start with an empty log.
-type Compacted interface {
-	// Compacted reports, on the leader, whether such entries may have been removed.
+	// Reindex lets the machine keep an index of its log. A follower that fell behind the log start
+	// receives the leader's state first, and then the log from its start. The state already contains
+	// the effects of the first of these entries. They go to Reindex instead of Apply, in order.
+	Reindex(entries []Entry)
+	// Compacted reports, on the leader, whether compaction may have removed an entry that revokes
+	// another. It does so once all members have removed the other. A replica that was not a member
+	// meanwhile may still have that other entry. So if it comes back, it must start with an empty log.
 	Compacted() bool
+}
+
+// MetadataMachine applies the entries of the metadata group.
+type MetadataMachine interface {
+	machine
+	// Snapshot returns the state after the last Apply. The bytes carry a version, and Restore needs
+	// nothing else.
+	Snapshot() []byte
+	// Verify returns an error if the payload of an entry, or a snapshot, is damaged.
+	Verify(b []byte) error
+	// ClusterOf returns the id that a snapshot or the payload of an entry gives the cluster, or "".
+	ClusterOf(b []byte, isSnapshot bool) string
+	// Err returns an error once the machine has met intact data that it cannot read. It applies
+	// nothing from then on.
+	Err() error
 }
 
 // mapError translates the library's errors to those of this package.

@@ -237,14 +237,14 @@ func (j *Journal) writeFile(records []record) error {
 	if err != nil {
 		return err
 	}
-	was, unknown := vfs.ModTime(j.config.FS, name)
+	was, unknown := j.config.FS.ModTime(name)
 	err = restoreBytes(f, records)
 	if errors.Is(err, errOtherData) {
 		j.config.Logger.Warn("a file has other data than the journal; it stays as it is", "file", name, "err", err)
 		err = nil
 	}
 	if unknown == nil {
-		_ = vfs.SetModTime(j.config.FS, name, was) // if it fails the records expire later
+		_ = j.config.FS.SetModTime(name, was) // if it fails the records expire later
 	}
 	return errors.Join(err, f.Close())
 }

@@ -1,7 +1,6 @@
 package vfs
 
 import (
-	"errors"
 	"testing"
 	"time"
 )
@@ -11,22 +10,19 @@ func TestModTime(t *testing.T) {
 		f, err := fsys.OpenFile(dir+"/a", true)
 		must(t, err)
 		old := time.Date(2020, 2, 3, 4, 5, 6, 0, time.UTC)
-		must(t, SetModTime(fsys, dir+"/a", old))
-		if got, err := ModTime(fsys, dir+"/a"); err != nil || !got.Equal(old) {
+		must(t, fsys.SetModTime(dir+"/a", old))
+		if got, err := fsys.ModTime(dir + "/a"); err != nil || !got.Equal(old) {
 			t.Errorf("%v, %v", got, err)
 		}
 		if _, err := f.WriteAt([]byte("x"), 0); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := ModTime(fsys, dir+"/a"); err != nil || !got.After(old) {
+		if got, err := fsys.ModTime(dir + "/a"); err != nil || !got.After(old) {
 			t.Errorf("after a write: %v, %v", got, err)
 		}
 		must(t, f.Close())
-		if _, err := ModTime(fsys, dir+"/none"); err == nil {
+		if _, err := fsys.ModTime(dir + "/none"); err == nil {
 			t.Error("a missing file has a time")
 		}
 	})
-	if _, err := ModTime(struct{ FS }{NewMem()}, "a"); !errors.Is(err, errors.ErrUnsupported) {
-		t.Errorf("a file system without times: %v", err)
-	}
 }

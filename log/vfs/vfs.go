@@ -6,6 +6,7 @@ package vfs
 import (
 	"errors"
 	"io"
+	"time"
 )
 
 // ErrLocked means that the lock is held already, by another process or by this one.
@@ -42,6 +43,11 @@ type FS interface {
 	ReadDir(path string) ([]string, error) // returns base names, sorted
 	ReadFile(path string) ([]byte, error)
 	Exists(path string) (bool, error)
+	// ModTime returns when the file was last written or truncated, or the time of a later SetModTime.
+	// A file system that keeps no times returns errors.ErrUnsupported.
+	ModTime(path string) (time.Time, error)
+	// SetModTime sets the modification time. No Sync makes it durable; a crash may restore the old one.
+	SetModTime(path string, t time.Time) error
 	// Lock takes an exclusive lock on path for this process until it is closed. ErrLocked means
 	// that it is held already.
 	Lock(path string) (io.Closer, error)

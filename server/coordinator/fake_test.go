@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -354,4 +355,8 @@ func heartbeatRequest(id string, join *kmsg.JoinGroupResponse) *kmsg.HeartbeatRe
 	req.Version = 3
 	req.Group, req.MemberID, req.Generation = id, join.MemberID, join.Generation
 	return req
+}
+
+func snapshotOf(m raft.StateMachine) []byte {
+	return slices.Concat(slices.Collect(m.StreamSnapshot())...)
 }

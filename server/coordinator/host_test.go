@@ -69,9 +69,9 @@ func TestGroupOnReplicatedShard(t *testing.T) {
 		for node := raft.NodeID(2); node <= 3; node++ {
 			wantCode(t, "heartbeat elsewhere", c.ask(node, heartbeatRequest("g", a)).(*kmsg.HeartbeatResponse).ErrorCode, kerr.NotCoordinator)
 		}
-		first := c.shards[0].machines[0].Snapshot()
+		first := snapshotOf(c.shards[0].machines[0])
 		for i, m := range c.shards[0].machines {
-			if !bytes.Equal(m.Snapshot(), first) {
+			if !bytes.Equal(snapshotOf(m), first) {
 				t.Errorf("replica %d has another state", i)
 			}
 		}

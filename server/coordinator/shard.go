@@ -2,7 +2,9 @@ package coordinator
 
 import (
 	"context"
+	"iter"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -132,11 +134,17 @@ func (s *shard) logIgnoredIDs() {
 	}
 }
 
-// Snapshot implements raft.StateMachine.
-func (s *shard) Snapshot() []byte {
+// Reindex implements raft.StateMachine. A shard keeps no index of its log.
+func (*shard) Reindex([]raft.Entry) {}
+
+// Compacted implements raft.StateMachine. A shard's log loses only its beginning.
+func (*shard) Compacted() bool { return false }
+
+// StreamSnapshot implements raft.StateMachine.
+func (s *shard) StreamSnapshot() iter.Seq[[]byte] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.state.snapshot()
+	return slices.Values([][]byte{s.state.snapshot()})
 }
 
 // Restore implements raft.StateMachine. Only followers are restored; a leader's state changes by

@@ -141,9 +141,9 @@ func TestTransactionOnShards(t *testing.T) {
 			t.Errorf("listed %+v", list)
 		}
 		for n, s := range c.shards {
-			first := s.machines[0].Snapshot()
+			first := snapshotOf(s.machines[0])
 			for _, m := range s.machines {
-				if !bytes.Equal(m.Snapshot(), first) {
+				if !bytes.Equal(snapshotOf(m), first) {
 					t.Errorf("shard %d: replicas differ", n)
 				}
 			}
@@ -224,7 +224,7 @@ func TestDecisionOfAnEarlierEpochIsVoid(t *testing.T) {
 		wantCode(t, "offset commit", commitCode(c.ask(1, commitRequest("g", 5))), kerr.NotCoordinator)
 		for n, m := range s.machines {
 			m.LeadershipChanged(s.current)
-			if string(m.Snapshot()) != string(s.machines[0].Snapshot()) {
+			if string(snapshotOf(m)) != string(snapshotOf(s.machines[0])) {
 				t.Errorf("replica %d has another state", n)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"balsa/raft"
 )
 
-// Machine is the raft.StateMachine of the metadata group. Its other methods are safe for concurrent
+// Machine is the raft.MetadataMachine of the metadata group. Its other methods are safe for concurrent
 // use, and reading the image never waits for an update.
 type Machine struct {
 	images      *latest[*Image]
@@ -23,7 +23,7 @@ type Machine struct {
 	err      error // see Err
 }
 
-var _ raft.StateMachine = (*Machine)(nil)
+var _ raft.MetadataMachine = (*Machine)(nil)
 
 // Outcome is the outcome of a committed entry.
 type Outcome struct {
@@ -86,7 +86,7 @@ func (m *Machine) Forget(nonce uint64) {
 	delete(m.outcomes, nonce)
 }
 
-// Apply implements raft.StateMachine. An entry that this release cannot read halts the machine, see
+// Apply implements raft.MetadataMachine. An entry that this release cannot read halts the machine, see
 // Err: skipping it would let this broker's image differ from the others'.
 func (m *Machine) Apply(entries []raft.Entry) {
 	img := m.Image()
@@ -169,10 +169,10 @@ func (m *Machine) ClusterOf(b []byte, isSnapshot bool) string {
 	return ""
 }
 
-// Snapshot implements raft.StateMachine.
+// Snapshot implements raft.MetadataMachine.
 func (m *Machine) Snapshot() []byte { return m.Image().Snapshot() }
 
-// Restore implements raft.StateMachine.
+// Restore implements raft.MetadataMachine.
 func (m *Machine) Restore(state []byte) error {
 	img := NewImage()
 	if state != nil {
@@ -192,5 +192,5 @@ func (m *Machine) Restore(state []byte) error {
 	return nil
 }
 
-// LeadershipChanged implements raft.StateMachine.
+// LeadershipChanged implements raft.MetadataMachine.
 func (m *Machine) LeadershipChanged(l raft.Leadership) { m.leaderships.publish(l) }

@@ -81,7 +81,7 @@ func (c *compaction) apply(e compactionEntry, i log.Index) {
 	}
 }
 
-// Compacted implements raft.Compacted. Before the first decision no record can be missing.
+// Compacted implements raft.StateMachine. Before the first decision no record can be missing.
 func (m *machine) Compacted() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"path"
 
-	"balsa/log/vfs"
 	"balsa/raft"
 )
 
@@ -29,7 +28,7 @@ func (m *Manager) filesOf(id raft.GroupID) uint64 {
 	dir, sum := path.Join(m.logsDir, id.String()), fnv.New64a()
 	names, _ := m.FS.ReadDir(dir)
 	for _, name := range names {
-		changed, _ := vfs.ModTime(m.FS, path.Join(dir, name))
+		changed, _ := m.FS.ModTime(path.Join(dir, name))
 		_, _ = fmt.Fprintln(sum, name, changed.UnixNano())
 	}
 	return sum.Sum64() | 1

@@ -182,7 +182,7 @@ func (m *machine) Snapshot() (b []byte) {
 	return b
 }
 
-// StreamSnapshot implements raft.Streamer. Only the share groups are encoded later.
+// StreamSnapshot implements raft.StateMachine. Only the share groups are encoded later.
 func (m *machine) StreamSnapshot() iter.Seq[[]byte] {
 	m.mu.Lock()
 	defer m.mu.Unlock()

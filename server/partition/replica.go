@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"path"
 	"runtime"
 	"slices"
@@ -161,19 +160,6 @@ func (m *Manager) imageFor(topic metadata.TopicID) *metadata.Image {
 	return m.image.Load()
 }
 
-// completeMachine is a state machine with all the optional parts that package raft looks for.
-type completeMachine interface {
-	raft.StateMachine
-	raft.Reindexer
-	raft.Streamer
-	raft.Compacted
-}
-
-var (
-	_ completeMachine = (*machine)(nil)
-	_ completeMachine = (*observed)(nil)
-)
-
 // observed is a state machine that first tells onLeadership about leadership changes.
 type observed struct {
 	raft.StateMachine
@@ -187,22 +173,6 @@ func (o *observed) Apply(entries []raft.Entry) {
 	o.bell.Ring()
 	o.StateMachine.Apply(entries)
 	o.bell.Ring()
-}
-
-// Reindex implements raft.Reindexer, which the wrapped machine may not.
-func (o *observed) Reindex(entries []raft.Entry) {
-	if r, ok := o.StateMachine.(raft.Reindexer); ok {
-		r.Reindex(entries)
-	}
-}
-
-// StreamSnapshot implements raft.Streamer, which the wrapped machine may not.
-func (o *observed) StreamSnapshot() iter.Seq[[]byte] { return raft.StreamSnapshot(o.StateMachine) }
-
-// Compacted implements raft.Compacted, which the wrapped machine may not.
-func (o *observed) Compacted() bool {
-	c, ok := o.StateMachine.(raft.Compacted)
-	return ok && c.Compacted()
 }
 
 func (o *observed) LeadershipChanged(l raft.Leadership) {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"balsa/log/vfs"
 )
@@ -131,3 +132,9 @@ func (*FS) SyncDir(string) error { return nil }
 
 // Lock is not supported.
 func (*FS) Lock(string) (io.Closer, error) { return nil, errors.ErrUnsupported }
+
+// ModTime is not supported.
+func (*FS) ModTime(string) (time.Time, error) { return time.Time{}, errors.ErrUnsupported }
+
+// SetModTime is not supported.
+func (*FS) SetModTime(string, time.Time) error { return errors.ErrUnsupported }

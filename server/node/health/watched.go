@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
-	"time"
 
 	"balsa/log/vfs"
 )
@@ -18,8 +17,6 @@ type WatchedFS struct {
 	vfs.FS
 	latest atomic.Pointer[failure]
 }
-
-var _ vfs.TimesFS = (*WatchedFS)(nil)
 
 // failure is an operation that has failed.
 type failure struct {
@@ -110,12 +107,6 @@ func (w *WatchedFS) ReadFile(path string) ([]byte, error) {
 	b, err := w.FS.ReadFile(path)
 	return b, w.read(path, 0, err)
 }
-
-// ModTime implements vfs.TimesFS.
-func (w *WatchedFS) ModTime(path string) (time.Time, error) { return vfs.ModTime(w.FS, path) }
-
-// SetModTime implements vfs.TimesFS.
-func (w *WatchedFS) SetModTime(path string, t time.Time) error { return vfs.SetModTime(w.FS, path, t) }
 
 type watchedFile struct {
 	vfs.File

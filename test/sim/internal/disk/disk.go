@@ -103,7 +103,7 @@ func (d *Disk) Mount(observe func(vfs.Op)) (*Mount, error) {
 	return m, os.MkdirAll(m.Dir, 0o700)
 }
 
-// Mount is a disk as one process sees it. It implements vfs.TimesFS for the paths below Dir.
+// Mount is a disk as one process sees it. It implements vfs.FS for the paths below Dir.
 type Mount struct {
 	Dir string // the data directory
 

@@ -12,7 +12,7 @@ import (
 // metadataDir is the only folder of a data directory that has real files.
 const metadataDir = "metadata"
 
-var _ vfs.TimesFS = (*Mount)(nil)
+var _ vfs.FS = (*Mount)(nil)
 
 // OpenFile implements vfs.FS.
 func (m *Mount) OpenFile(path string, create bool) (vfs.File, error) {
@@ -61,10 +61,10 @@ func (m *Mount) ReadFile(path string) ([]byte, error) { return m.fs.ReadFile(m.i
 // Lock implements vfs.FS.
 func (m *Mount) Lock(path string) (io.Closer, error) { return m.fs.Lock(m.inMem(path)) }
 
-// ModTime implements vfs.TimesFS.
+// ModTime implements vfs.FS.
 func (m *Mount) ModTime(path string) (time.Time, error) { return m.fs.ModTime(m.inMem(path)) }
 
-// SetModTime implements vfs.TimesFS.
+// SetModTime implements vfs.FS.
 func (m *Mount) SetModTime(path string, t time.Time) error { return m.fs.SetModTime(m.inMem(path), t) }
 
 // file tells the disk's records of writes and fsyncs.
