@@ -45,7 +45,7 @@ func TestOutdatedReplicaRefusesALongerLogOfAnEarlierTerm(t *testing.T) {
 	}
 	eventually(t, "the replica has stopped", func() bool { return f.group.TakenOut() != nil })
 	if stable, err := f.host.stable.group(c.id); err != nil || !stable.has(outdatedKey) {
-		t.Errorf("release 0.5 would open any log: %v", err)
+		t.Errorf("the replica is not marked as outdated: %v", err)
 	}
 	older, _, err := log.Open("log", log.Options{FS: vfs.NewMem()})
 	if err != nil {

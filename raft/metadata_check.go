@@ -112,15 +112,16 @@ func (g *Group) checkAppend(from NodeID, req *hraft.AppendEntriesRequest) error 
 	if g.id != MetadataGroup {
 		return nil
 	}
-	before := req.PrevLogTerm
 	for _, l := range req.Entries {
 		if l.Term > req.Term {
 			return g.refuseMetadata(from, fmt.Errorf("entry %d has a later term than its leader", l.Index))
 		}
-		if err := g.joiner.store.check.entry(l, before); err != nil {
+		if !isSealed(l) { // a leader sends from its store, which adds the checksums that its file lacks
+			return g.refuseMetadata(from, fmt.Errorf("entry %d has no checksum", l.Index))
+		}
+		if err := g.joiner.store.check.entry(l, 0); err != nil {
 			return g.refuseMetadata(from, err)
 		}
-		before = l.Term
 	}
 	return nil
 }

@@ -153,7 +153,6 @@ func (*picky) Verify(b []byte) error {
 	return nil
 }
 
-// The entries without a checksum are those of an earlier release.
 func TestFollowerRefusesDamagedMetadata(t *testing.T) {
 	withRosterCluster(t, 2, func(t *testing.T, c *rosterCluster) {
 		from := c.nodes[c.controller().Host()-1]
@@ -174,14 +173,17 @@ func TestFollowerRefusesDamagedMetadata(t *testing.T) {
 		members := hraft.EncodeConfiguration(voterConfiguration(c.voters()))
 		renamed := bytes.Replace(members, []byte("2"), []byte("3"), 1)
 		for name, l := range map[string]*hraft.Log{
-			"command":  {Term: term, Data: []byte("damaged")},
-			"members":  {Term: term, Type: hraft.LogConfiguration, Data: members[1:]},
-			"a member": {Term: term, Type: hraft.LogConfiguration, Data: renamed},
-			"type":     {Term: term, Type: 64},
-			"no-op":    {Term: term, Type: hraft.LogNoop, Data: []byte("command")},
-			"term":     {Term: term + 1},
-			"index":    sealEntry(&hraft.Log{Index: last, Term: term}),
+			"command":     {Term: term, Data: []byte("damaged")},
+			"members":     {Term: term, Type: hraft.LogConfiguration, Data: members[1:]},
+			"a member":    {Term: term, Type: hraft.LogConfiguration, Data: renamed},
+			"no checksum": {Term: term},
+			"term":        {Term: term + 1},
+			"index":       sealEntry(&hraft.Log{Index: last, Term: term}),
 		} {
+			if name != "index" && name != "no checksum" {
+				l.Index = last + 1
+				l = sealEntry(l)
+			}
 			header := wire.Append(nil, &appendHeader{term: term, prevIndex: last, prevTerm: term, count: 1})
 			refuses(name, link.FrameAppend, wire.Append(header, (*metadataEntry)(l)))
 		}

@@ -14,7 +14,7 @@ import (
 var ErrOutdated = fmt.Errorf("%w in part: it is an older copy, or has lost files", ErrLostLog)
 
 // outdatedKey marks such a replica in the term store. If its value is an entryMark, a log with that entry is
-// complete. Release 0.5 ignores the value, and so opens no log.
+// complete.
 var outdatedKey = []byte("Outdated")
 
 // Rejoin turns a data directory that its cluster refuses into a new one, which joins the cluster. logs

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"balsa/raft/internal/link"
 )
@@ -18,6 +19,10 @@ const (
 	codeMalformed
 )
 
+// noServiceText begins the text of a noServiceError. Never change it: a node that relays a call passes
+// on only the text of an error.
+const noServiceText = "no service "
+
 // RemoteError is an error that another node has sent.
 type RemoteError struct {
 	Text string
@@ -28,13 +33,13 @@ func (e *RemoteError) Error() string { return "remote: " + e.Text }
 
 // Unwrap returns the reason that balsa's own packages test for, or nil.
 func (e *RemoteError) Unwrap() error {
-	switch e.code {
-	case codeNoService:
+	switch {
+	case e.code == codeNoService, strings.HasPrefix(e.Text, noServiceText):
 		return ErrNoService
-	case codeMalformed:
+	case e.code == codeMalformed:
 		return link.ErrMalformed
 	}
-	return reasonInText(e.Text)
+	return nil
 }
 
 // noServiceError is a node's answer to a call of a service that it has not registered.
@@ -64,7 +69,7 @@ func encodeError(err error) []byte {
 	case errors.Is(err, ErrClosed):
 		code = codeClosed
 	case errors.Is(err, link.ErrMalformed):
-		return append([]byte{codeMalformed}, withMalformedText(err.Error())...)
+		code = codeMalformed
 	}
 	return append([]byte{code}, err.Error()...)
 }

@@ -22,6 +22,16 @@ func TestRemoteErrorsHaveCodes(t *testing.T) {
 	}
 }
 
+func TestRelayedNoServiceIsKnownByItsText(t *testing.T) {
+	const text = "no service 7 on node 2"
+	if got := (noServiceError{7, 2}).Error(); got != text {
+		t.Errorf("got %q, want %q", got, text)
+	}
+	if err := decodeError(encodeError(errors.New(text))); !errors.Is(err, ErrNoService) {
+		t.Errorf("%v is not ErrNoService", err)
+	}
+}
+
 // A caller repeats a request that has found no service. So the error must not come from a service that has run.
 func TestServiceCannotPassNoServiceOn(t *testing.T) {
 	h := &Host{node: 2}

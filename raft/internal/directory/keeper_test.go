@@ -35,6 +35,13 @@ func TestGoldenRosters(t *testing.T) {
 	}
 }
 
+func TestRosterWithoutPastRunsIsRefused(t *testing.T) {
+	body := wire.Append(wire.Append(nil, &Roster{ID: 7}), &stamps{})
+	if _, err := decodeRoster(body); !errors.Is(err, errTooOld) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func FuzzRosterFrame(f *testing.F) {
 	f.Add(wire.Append(nil, &RosterFrame{Roster: &Roster{Joined: Entries{{Node: 1}: {}}}}))
 	f.Fuzz(func(_ *testing.T, body []byte) { _, _ = decodeRoster(body) })

@@ -26,6 +26,9 @@ type RosterFrame struct {
 
 const maxRosterFrame = maxRosterLen + maxStampsLen
 
+var errTooOld = errors.New("the other node runs balsa 0.5, and this one runs beside only 0.6 or later: " +
+	"upgrade all nodes one release at a time, or stop all nodes and upgrade them together")
+
 // Fields implements wire.Message.
 func (r *RosterFrame) Fields(f *wire.Fields) {
 	if f.Reading() {
@@ -33,10 +36,11 @@ func (r *RosterFrame) Fields(f *wire.Fields) {
 	}
 	r.Roster.Fields(f)
 	r.stamps.Fields(f)
-	if !f.Reading() || f.More() { // release 0.5 neither sends nor reads the rest
-		pasts{&r.stamps}.Fields(f)
-		f.Bool(&r.refused)
+	if f.Reading() && !f.More() {
+		f.Fail(errTooOld)
 	}
+	pasts{&r.stamps}.Fields(f)
+	f.Bool(&r.refused)
 }
 
 func decodeRoster(body []byte) (RosterFrame, error) {

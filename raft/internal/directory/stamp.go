@@ -22,6 +22,12 @@ type stamp struct {
 // base, once it has counted further than the original and has restarted. Unknown runs are zero.
 type pastRuns [8]struct{ run, base uint64 }
 
+// same reports whether two stamps are equal, apart from their past, which a stored stamp may lack.
+func (s stamp) same(other stamp) bool {
+	other.past = s.past
+	return s == other
+}
+
 // covers reports whether a directory with stamp s has all that it had with an earlier stamp.
 func (s stamp) covers(earlier stamp) bool {
 	if s.id != earlier.id {
@@ -119,8 +125,8 @@ func (s *stamps) of(n, self Node) stamp {
 	return s.known[n]
 }
 
-// pasts is the encoding of the past runs of stamps, by the number of each stamp's own run. It stands apart
-// from the stamps, because release 0.5 must be able to read those.
+// pasts is the encoding of the past runs of stamps, by the number of each stamp's own run. A term store may
+// have stamps without it.
 type pasts struct{ *stamps }
 
 // Fields implements wire.Message. Reading adds to stamps that have been read before.
