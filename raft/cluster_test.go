@@ -226,10 +226,10 @@ func (n *testNode) startHost() {
 	}
 	if n.c.termDelay > 0 {
 		delay := n.c.termDelay
-		host.stable.update = func(f func(*bbolt.Tx) error) error {
+		host.stable.BeforeCommit.Store(new(func(*bbolt.DB) error {
 			time.Sleep(delay)
-			return host.stable.file.DB.Update(f)
-		}
+			return nil
+		}))
 	}
 	n.host, n.listener = host, nil
 	host.SetRepairer(n)

@@ -82,15 +82,12 @@ func TestMetadataLeaderStoresAChangeOfMembers(t *testing.T) {
 // A term store that is an older copy lacks the last votes. The replica may have voted in the term
 // of the log's last entry, so it must not vote in that term again.
 func TestOlderTermStore(t *testing.T) {
-	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"))
+	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"), false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	s, err := db.group(GroupID{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := db.group(GroupID{}.key())
 	k := termKeeper{s, t.Context(), slog.New(slog.DiscardHandler)}
 	state := func() (got []uint64) {
 		term, _ := s.GetUint64(currentTerm)

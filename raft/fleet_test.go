@@ -112,14 +112,14 @@ func (n *fleetNode) start(id NodeID, l net.Listener) {
 	n.Host = h
 	n.transactions.Store(0)
 	h.elections.first.limit, h.elections.later.limit = f.slots, f.slots
-	h.stable.file.DB.NoSync = true
-	h.stable.update = func(change func(*bbolt.Tx) error) error {
+	h.stable.BeforeCommit.Store(new(func(db *bbolt.DB) error {
+		db.NoSync = true
 		n.transactions.Add(1)
 		for time.Sleep(f.termDelay); n.hangs.Load(); {
 			time.Sleep(time.Second)
 		}
-		return h.stable.file.DB.Update(change)
-	}
+		return nil
+	}))
 	for other := range f.nodes {
 		h.Connect(other)
 	}

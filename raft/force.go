@@ -53,10 +53,7 @@ func (g *Group) Standing() Standing {
 
 // Standing returns that of a replica whose log is open, but not its group.
 func (h *Host) Standing(id GroupID, plog *log.Log, checkpoint log.Checkpoint) (Standing, error) {
-	stable, err := h.stable.group(id)
-	if err != nil {
-		return Standing{}, err
-	}
+	stable := h.stable.group(id.key())
 	s := Standing{Joining: stable.has(joiningKey) || isOutdated(stable, plog)}
 	s.Term, _ = stable.GetUint64(currentTerm) // 0 if there is none
 	if s.LastIndex, s.LastEpoch = plog.LastEntry(); checkpoint.State == nil {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -115,7 +116,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	if err := library.Check(); err != nil {
 		return nil, err
 	}
-	stable, err := loadStableDB(filepath.Join(c.Dir, StableFile), c.Used, c.Logger)
+	stable, err := openStableDB(filepath.Join(c.Dir, StableFile), c.Used, c.Logger)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +126,7 @@ func NewHost(c HostConfig) (*Host, error) {
 		groups: map[GroupID]*Group{}, awaited: map[GroupID]*awaitedGroup{}, linked: make(chan struct{}),
 		peers: map[NodeID]*peer{}, services: map[uint8]Service{}, learners: timers.NewPacer(0),
 	}
-	h.used = c.Used || stable.hasTerms()
+	h.used = c.Used || slices.ContainsFunc(h.Known(), func(id GroupID) bool { return id != MetadataGroup })
 	h.held.Store(c.Held)
 	if h.space == nil {
 		h.space = func() Space { return SpaceAmple }
@@ -253,13 +254,18 @@ func (h *Host) peer(n NodeID) *peer {
 }
 
 // Known returns the groups that have an entry in the store of terms and votes.
-func (h *Host) Known() ([]GroupID, error) { return h.stable.groups() }
+func (h *Host) Known() (ids []GroupID) {
+	for _, key := range h.stable.groups() {
+		ids = append(ids, parseGroupID(key[:]))
+	}
+	return ids
+}
 
 // Leave replaces the terms and votes of a group that this node is no longer a member of by a mark.
 // If the group ever comes back to the node, the replica joins without a vote, because it no longer
 // knows what it acknowledged. The replica must be closed and its log deleted.
 func (h *Host) Leave(id GroupID) error {
-	if err := h.stable.rejoin([]GroupID{id}); err != nil {
+	if err := resetToJoiners(h.stable, []GroupID{id}); err != nil {
 		return fmt.Errorf("leave raft group %s: %w", id, err)
 	}
 	return nil
@@ -267,7 +273,7 @@ func (h *Host) Leave(id GroupID) error {
 
 // Remove deletes the terms and votes of a group that will never exist again, and leaves no mark.
 func (h *Host) Remove(id GroupID) error {
-	if err := h.stable.remove(id); err != nil {
+	if err := h.stable.change(func(tx *stableTx) { tx.deleteGroup(id.key()) }); err != nil {
 		return fmt.Errorf("remove raft group %s: %w", id, err)
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"balsa/internal/wire"
 	"balsa/log"
 	"balsa/raft/internal/directory"
 	"balsa/raft/internal/link"
@@ -44,7 +43,7 @@ func (h *Host) openDirectory(c HostConfig) error {
 	}
 	h.directory, err = directory.Open(directory.Config{
 		Node: int32(h.node), Incarnation: h.endpoint.Incarnation, NewID: directory.ID(id),
-		Store: directoryBucketOf{h.stable}, HasPeers: c.Listener != nil, StrangerTimeout: 2 * refusalNews,
+		Store: h.stable, HasPeers: c.Listener != nil, StrangerTimeout: 2 * refusalNews,
 		Folders: [...]Folder{directory.Logs: c.Logs, directory.Metadata: c.Metadata},
 		Cluster: h.cluster, LearnsCluster: c.Cluster != nil, Judged: h.followRefusal,
 		PeerRefused: withPeer(func(p *peer) { p.refused.set() }),
@@ -135,26 +134,6 @@ func (h *Host) ShutOut(cluster string, except map[NodeID]uint64, term uint64, in
 		entries[directory.Node{Cluster: cluster, Node: int32(node)}] = entry
 	}
 	return h.directory.Merge(entries)
-}
-
-// directoryBucketOf is the directory.Store in a term store.
-type directoryBucketOf struct{ *stableDB }
-
-// Read implements directory.Store.
-func (d directoryBucketOf) Read(key string, m wire.Message) error {
-	if value, ok := d.content.Load().get(directoryBucket, []byte(key)); ok {
-		return wire.Decode(value, m)
-	}
-	return nil
-}
-
-// Write implements directory.Store.
-func (d directoryBucketOf) Write(values directory.Values) error {
-	return d.change(func(tx *stableTx) {
-		for key, value := range values {
-			tx.put(directoryBucket, []byte(key), value)
-		}
-	})
 }
 
 // ClaimTime is the time in which a running node calls a peer that has come back.

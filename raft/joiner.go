@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"sync"
 	"sync/atomic"
 
@@ -102,7 +103,9 @@ func (j *joiner) begin() error {
 func (j *joiner) end() error {
 	if j.store != nil {
 		mark := func() error { return j.stable.Set(joiningKey, binary.BigEndian.AppendUint64(nil, j.incarnation)) }
-		if err := j.store.persist(mark); err != nil {
+		if err := j.store.persist(mark); errors.Is(err, fs.ErrClosed) {
+			return ErrClosed
+		} else if err != nil {
 			return err
 		}
 	}

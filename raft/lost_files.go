@@ -77,18 +77,15 @@ func checkOutdated(stable *stableStore, plog *log.Log) error {
 
 // NeedsLog reports whether this node has taken part in a group, so that an empty log would not do.
 func (h *Host) NeedsLog(id GroupID) bool {
-	stable, err := h.stable.group(id)
-	return err != nil || stable.used() && (!stable.has(joiningKey) || stable.has(outdatedKey))
+	stable := h.stable.group(id.key())
+	return stable.used() && (!stable.has(joiningKey) || stable.has(outdatedKey))
 }
 
 // Salvage lets an outdated replica open as a joiner, for Group.Force.
 func (h *Host) Salvage(id GroupID) error {
-	stable, err := h.stable.group(id)
-	if err != nil {
-		return err
-	}
+	stable := h.stable.group(id.key())
 	if stable.has(outdatedKey) && !stable.has(joiningKey) {
-		if err := h.stable.markJoiners([]GroupID{id}, false); err != nil {
+		if err := markJoiners(h.stable, []GroupID{id}, false); err != nil {
 			return err
 		}
 	}

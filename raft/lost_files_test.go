@@ -44,8 +44,8 @@ func TestOutdatedReplicaRefusesALongerLogOfAnEarlierTerm(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the replica has stopped", func() bool { return f.group.TakenOut() != nil })
-	if stable, err := f.host.stable.group(c.id); err != nil || !stable.has(outdatedKey) {
-		t.Errorf("the replica is not marked as outdated: %v", err)
+	if !f.host.stable.group(c.id.key()).has(outdatedKey) {
+		t.Error("the replica is not marked as outdated")
 	}
 	older, _, err := log.Open("log", log.Options{FS: vfs.NewMem()})
 	if err != nil {

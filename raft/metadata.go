@@ -2,16 +2,13 @@ package raft
 
 import (
 	"cmp"
-	"encoding/binary"
+	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"sync"
 
 	hraft "github.com/hashicorp/raft"
 
-	"balsa/log/vfs"
 	"balsa/raft/internal/boltfile"
 	"balsa/raft/internal/directory"
 )
@@ -44,19 +41,16 @@ type Metadata struct {
 func (h *Host) OpenMetadata(dir string, members []NodeID, machine MetadataMachine) (*Metadata, error) {
 	g := h.newGroup(MetadataGroup, machine)
 	m := &Metadata{
-		Group: g, store: newMetadataStore(dir, metadataCheck{machine.Verify}, g.logger), trimmer: &trimmer{group: g},
+		Group: g, store: newMetadataStore(dir, machine.Verify, g.logger), trimmer: &trimmer{group: g},
 		machine: newMetadataState(machine, func() { g.trans.committed.wake() }),
 	}
 	g.fsm, g.joiner.store = m.machine, m.store
-	stable, err := h.stable.group(MetadataGroup)
-	if err == nil {
-		err = g.joiner.load(stable)
-	}
+	err := g.joiner.load(h.stable.group(MetadataGroup.key()))
 	if err == nil {
 		err = m.start(members)
 	}
 	if err != nil {
-		return nil, errors.Join(cmp.Or(m.Err(), err), m.store.file.Close())
+		return nil, errors.Join(cmp.Or(m.Err(), err), m.store.abandon())
 	}
 	m.scrubbing.Go(func() { keepScrubbing(g.trans.ctx, m.scrub) })
 	return m, nil
@@ -71,7 +65,7 @@ func (m *Metadata) start(members []NodeID) error {
 	}
 	if errors.Is(err, boltfile.ErrDamaged) {
 		// No mark is stored: with good files the next start is that of a full member.
-		m.store.rebuilding = err
+		m.store.beginRebuild(err)
 		m.joiner.joining.Store(true)
 	} else if err != nil {
 		return fmt.Errorf("open the metadata: %w", err)
@@ -79,41 +73,31 @@ func (m *Metadata) start(members []NodeID) error {
 	if err := h.directory.Advance(state); err != nil {
 		return err
 	}
-	m.trimmer.bytes.Store(dataBytes(m.store.entries))
+	m.trimmer.bytes.Store(m.store.dataBytes())
 	return h.startGroup(m.Group, h.timing.config(true), &metadataLog{m.store, m.Group, m.trimmer}, m.store, m.store)
 }
 
 // openStore opens the replica's files, or creates them. It returns boltfile.ErrDamaged, and changes nothing, if
 // the replica may have forgotten something.
 func (m *Metadata) openStore(members []NodeID) error {
-	stored, err := readMetadata(m.store.dir, m.store.check)
+	stored, err := m.store.read(m.host.cluster(), m.machine.machine.ClusterOf)
 	if err == nil {
-		err = stored.checkOwn(m.store.dir, m.host.cluster(), m.machine.machine.ClusterOf)
-	}
-	if err == nil {
-		err = m.checkStop(stored)
+		err = m.checkStop(stored.last())
 	}
 	switch {
 	case err != nil:
 		return err
-	case len(stored.entries) > 0 || stored.snapshot != nil || m.Joining():
-		return m.store.open(stored)
+	case !stored.isBlank() || m.Joining():
+		return m.store.load(stored)
 	case m.host.used || m.host.directory.Roster().State == directory.Member:
-		if stored.empty {
-			return describeFile(m.store.file.Path, boltfile.ErrEmpty)
-		}
-		return describeFile(m.store.dir, boltfile.Damagef("it has neither entries nor a snapshot"))
+		return m.store.describeBlank(stored)
 	case len(members) == 0:
 		if err := m.joiner.begin(); err != nil {
 			return err
 		}
-		return m.store.open(stored)
+		return m.store.load(stored)
 	}
-	// This is hraft.BootstrapCluster in one step, so a crash leaves all of it or nothing.
-	first := hraft.EncodeConfiguration(metadataConfiguration(members))
-	m.store.entries = []*hraft.Log{sealEntry(&hraft.Log{Index: 1, Term: 1, Type: hraft.LogConfiguration, Data: first})}
-	m.store.values[string(currentTerm)] = binary.BigEndian.AppendUint64(nil, 1)
-	return m.store.file.Replace(false)
+	return m.store.bootstrap(metadataConfiguration(members))
 }
 
 // scrub verifies the files. A leader that cannot repair them asks another voter to take over.
@@ -130,7 +114,7 @@ func (m *Metadata) scrub() int64 {
 func (m *Metadata) Rebuilding() error { return m.store.Rebuilding() }
 
 // Damage returns an error while the metadata's files or the term store are known to be damaged.
-func (m *Metadata) Damage() error { return errors.Join(m.store.damage(), m.host.stable.file.Damage()) }
+func (m *Metadata) Damage() error { return errors.Join(m.store.damage(), m.host.stable.Damage()) }
 
 // Halted returns a channel that is closed when the state machine has met an entry or a snapshot of a later
 // release. It applies nothing more, so the caller should stop the node. Err has the reason.
@@ -140,14 +124,7 @@ func (m *Metadata) Halted() <-chan struct{} { return m.machine.halted }
 func (m *Metadata) Err() error { return m.machine.err() }
 
 // DropMetadata deletes the log and the snapshots in a directory of OpenMetadata, and leaves an empty log.
-//
-//nolint:forbidigo // the libraries keep these files outside log/vfs
-func DropMetadata(dir string) error {
-	if err := os.RemoveAll(filepath.Join(dir, snapshotsDir)); err != nil {
-		return err
-	}
-	return errors.Join(os.Truncate(filepath.Join(dir, MetadataFile), 0), vfs.OS{}.SyncDir(dir))
-}
+func DropMetadata(dir string) error { return dropMetadata(dir) }
 
 // MetadataVoters is the number of brokers that vote on the metadata. Five can lose two.
 const MetadataVoters = 5
@@ -166,4 +143,38 @@ func (m *Metadata) Close() error {
 	m.trimmer.running.Wait()
 	m.scrubbing.Wait()
 	return errors.Join(err, m.store.close())
+}
+
+// checkAppend refuses damaged entries of the metadata. Frames have no checksum of their own.
+func (g *Group) checkAppend(from NodeID, req *hraft.AppendEntriesRequest) error {
+	if g.id != MetadataGroup {
+		return nil
+	}
+	return g.refuseMetadata(from, g.joiner.store.checkAppend(req))
+}
+
+// checkInstall is checkAppend for a snapshot.
+func (h *Host) checkInstall(ctx context.Context, from NodeID, r *snapshotRequest) error {
+	if r.group != MetadataGroup {
+		return nil
+	}
+	g, err := h.awaitGroup(ctx, r.group, openGrace)
+	if err != nil {
+		return err
+	}
+	return g.refuseMetadata(from, g.joiner.store.checkSnapshot(&r.install, r.snapshot))
+}
+
+// refuseMetadata logs the error of a check, which may be nil, and returns the one for the sender.
+func (g *Group) refuseMetadata(from NodeID, err error) error {
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, errLaterRelease) {
+		g.logger.Error("refused metadata from the controller", "peer", from, "err", err)
+		return err
+	}
+	g.logger.Error("refused damaged metadata from the controller; stop that node, so that another takes over",
+		"peer", from, "err", err)
+	return fmt.Errorf("the metadata of node %d is damaged: %w", from, err)
 }

@@ -2,12 +2,12 @@ package raft
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	hraft "github.com/hashicorp/raft"
@@ -81,10 +81,17 @@ func checkEncodedMembers(b []byte) error {
 	return checkMembers(members)
 }
 
+// isNode reports whether s is a node's id, as package raft writes it.
+func isNode(s string) bool {
+	n, err := strconv.ParseInt(s, 10, 32)
+	return err == nil && strconv.FormatInt(n, 10) == s
+}
+
 // checkMembers relies on each member having its id twice: the address is the id too.
 func checkMembers(members hraft.Configuration) error {
 	for _, s := range members.Servers {
-		if node := parseNode(string(s.ID)); s != server(node, hraft.Voter) && s != server(node, hraft.Nonvoter) {
+		if known := s.Suffrage == hraft.Voter || s.Suffrage == hraft.Nonvoter; !known ||
+			!isNode(string(s.ID)) || string(s.Address) != string(s.ID) {
 			return fmt.Errorf("its member %.20q is malformed", s.ID)
 		}
 	}
@@ -107,50 +114,30 @@ func unsealValue(key, sealed []byte) (value []byte, ok bool) {
 	return value, bytes.Equal(sealValue(key, value), sealed)
 }
 
-// checkAppend refuses damaged entries of the metadata. Frames have no checksum of their own.
-func (g *Group) checkAppend(from NodeID, req *hraft.AppendEntriesRequest) error {
-	if g.id != MetadataGroup {
-		return nil
-	}
+// checkAppend returns an error if a leader's entries are damaged, or of a later release.
+func (s *metadataStore) checkAppend(req *hraft.AppendEntriesRequest) error {
 	for _, l := range req.Entries {
 		if l.Term > req.Term {
-			return g.refuseMetadata(from, fmt.Errorf("entry %d has a later term than its leader", l.Index))
+			return fmt.Errorf("entry %d has a later term than its leader", l.Index)
 		}
 		if !isSealed(l) { // a leader sends from its store, which adds the checksums that its file lacks
-			return g.refuseMetadata(from, fmt.Errorf("entry %d has no checksum", l.Index))
+			return fmt.Errorf("entry %d has no checksum", l.Index)
 		}
-		if err := g.joiner.store.check.entry(l, 0); err != nil {
-			return g.refuseMetadata(from, err)
+		if err := s.check.entry(l, 0); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// checkInstall is checkAppend for a snapshot.
-func (h *Host) checkInstall(ctx context.Context, from NodeID, r *snapshotRequest) error {
-	if r.group != MetadataGroup {
-		return nil
-	}
-	g, err := h.awaitGroup(ctx, r.group, openGrace)
-	if err != nil {
-		return err
-	}
-	err = errors.Join(checkEncodedMembers(r.install.Configuration), g.joiner.store.check.payload(r.snapshot))
-	if r.install.SnapshotVersion != hraft.SnapshotVersionMax || r.install.LastLogTerm > r.install.Term {
+// checkSnapshot is checkAppend for a snapshot.
+func (s *metadataStore) checkSnapshot(req *hraft.InstallSnapshotRequest, state []byte) error {
+	err := errors.Join(checkEncodedMembers(req.Configuration), s.check.payload(state))
+	if req.SnapshotVersion != hraft.SnapshotVersionMax || req.LastLogTerm > req.Term {
 		err = errors.New("its version or term is wrong")
 	}
 	if err != nil {
-		return g.refuseMetadata(from, fmt.Errorf("the snapshot: %w", err))
+		return fmt.Errorf("the snapshot: %w", err)
 	}
 	return nil
-}
-
-func (g *Group) refuseMetadata(from NodeID, err error) error {
-	if errors.Is(err, errLaterRelease) {
-		g.logger.Error("refused metadata from the controller", "peer", from, "err", err)
-		return err
-	}
-	g.logger.Error("refused damaged metadata from the controller; stop that node, so that another takes over",
-		"peer", from, "err", err)
-	return fmt.Errorf("the metadata of node %d is damaged: %w", from, err)
 }

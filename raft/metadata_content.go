@@ -96,8 +96,8 @@ func (r *logReader) value(key, stored []byte) error {
 	value, sealed := unsealValue(key, stored)
 	if !sealed {
 		isNumber := len(stored) == 8 && (bytes.Equal(key, currentTerm) || bytes.Equal(key, lastVoteTerm))
-		isNode := bytes.Equal(key, lastVoteCand) && parseNode(string(stored)).server() == string(stored)
-		if !isNumber && !isNode {
+		isVote := bytes.Equal(key, lastVoteCand) && isNode(string(stored))
+		if !isNumber && !isVote {
 			return boltfile.Damagef("its value %.40q has a wrong checksum", key)
 		}
 		value, r.unsealed = stored, true
@@ -116,7 +116,7 @@ func (r *logReader) checkTerm(hasSnapshot bool) error {
 	return nil
 }
 
-// storedMetadata is the result of readMetadata.
+// storedMetadata is the verified content of the files.
 type storedMetadata struct {
 	metadataContent
 	empty    bool  // MetadataFile is missing, or has no bytes
@@ -124,8 +124,41 @@ type storedMetadata struct {
 	flaw     error // damage of MetadataFile that has destroyed nothing that the replica needs
 }
 
-// readMetadata reads and verifies the files of a replica. It changes nothing. It returns boltfile.ErrDamaged
-// if the replica may have forgotten its term, its vote or an entry.
+// isBlank reports whether there are neither entries nor a snapshot.
+func (s *storedMetadata) isBlank() bool { return len(s.entries) == 0 && s.snapshot == nil }
+
+// last returns the last index of the entries and the snapshot, or 0.
+func (s *storedMetadata) last() (index uint64) {
+	if s.snapshot != nil {
+		index = s.snapshot.Index
+	}
+	if n := len(s.entries); n > 0 {
+		index = max(index, s.entries[n-1].Index)
+	}
+	return index
+}
+
+// describeBlank returns the boltfile.ErrDamaged for blank files of a replica that has had content.
+func (s *metadataStore) describeBlank(stored *storedMetadata) error {
+	if stored.empty {
+		return describeFile(s.file.Path, boltfile.ErrEmpty)
+	}
+	return describeFile(s.dir, boltfile.Damagef("it has neither entries nor a snapshot"))
+}
+
+// read reads and verifies the files. It changes nothing. It returns boltfile.ErrDamaged if the replica may
+// have forgotten its term, its vote or an entry.
+//
+// It also fails if the files are of another cluster than own, unless that is "". clusterOf returns the id that
+// a snapshot or the payload of an entry gives the cluster, or "".
+func (s *metadataStore) read(own string, clusterOf func(b []byte, isSnapshot bool) string) (*storedMetadata, error) {
+	stored, err := readMetadata(s.dir, s.check)
+	if err != nil {
+		return nil, err
+	}
+	return stored, stored.checkOwn(s.dir, own, clusterOf)
+}
+
 func readMetadata(dir string, check metadataCheck) (*storedMetadata, error) {
 	path, s := filepath.Join(dir, MetadataFile), &storedMetadata{}
 	s.values = map[string][]byte{}

@@ -119,7 +119,7 @@ func TestScrubRepairsTheFilesOfALeader(t *testing.T) {
 			t.Errorf("the leader would send %q, %v", last.Data, err)
 		}
 		time.Sleep(scrubPause + time.Second)
-		_, err := readMetadata(n.dir, metadataCheck{(&recorder{}).Verify})
+		_, err := leader.store.read("", nil)
 		if noError(t, err, leader.Damage()); len(contentOf(t, terms)) == 0 {
 			t.Error("the term store is still empty")
 		}

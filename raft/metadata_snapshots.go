@@ -4,6 +4,7 @@ package raft
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -233,4 +234,30 @@ func (k *metadataSink) Close() error {
 		s.snapshot, s.overtaken = next, nil
 	}
 	return nil
+}
+
+// dropMetadata deletes the log and the snapshots in a directory, and leaves an empty log.
+func dropMetadata(dir string) error {
+	if err := os.RemoveAll(filepath.Join(dir, snapshotsDir)); err != nil {
+		return err
+	}
+	return errors.Join(os.Truncate(filepath.Join(dir, MetadataFile), 0), vfs.OS{}.SyncDir(dir))
+}
+
+// seedMetadata writes the files of a replica that begins with a snapshot at index.
+func seedMetadata(dir string, members hraft.Configuration, index uint64, state []byte) error {
+	const term = 1
+	store := newMetadataStore(dir, nil, slog.New(slog.DiscardHandler))
+	store.values[string(currentTerm)] = binary.BigEndian.AppendUint64(nil, term)
+	snapshot := storedSnapshot{state: state, SnapshotMeta: hraft.SnapshotMeta{
+		Index: index, Term: term, Configuration: members, ConfigurationIndex: 1,
+	}}
+	_, err := snapshot.write(dir, store.logger)
+	if err == nil {
+		err = store.file.Replace(false)
+	}
+	if err != nil {
+		return fmt.Errorf("seed metadata: %w", err)
+	}
+	return store.file.Close()
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -42,7 +43,10 @@ type metadataStore struct {
 	snapshotDamage error // see scrubSnapshots
 }
 
-func newMetadataStore(dir string, check metadataCheck, logger *slog.Logger) *metadataStore {
+// newMetadataStore returns an empty store for a directory, and touches no file. verify returns an error if
+// the payload of an entry, or a snapshot, is damaged. Call read, and then load, bootstrap or beginRebuild.
+func newMetadataStore(dir string, verify func([]byte) error, logger *slog.Logger) *metadataStore {
+	check := metadataCheck{verify}
 	s := &metadataStore{dir: dir, check: check, logger: logger}
 	s.values = map[string][]byte{}
 	s.file.Path, s.file.Logger, s.file.Fill = filepath.Join(dir, MetadataFile), logger, s.fill
@@ -53,8 +57,22 @@ func newMetadataStore(dir string, check metadataCheck, logger *slog.Logger) *met
 	return s
 }
 
-// open opens the files that readMetadata has verified.
-func (s *metadataStore) open(stored *storedMetadata) error {
+// path returns that of the log's file.
+func (s *metadataStore) path() string { return s.file.Path }
+
+// bootstrap founds a group. It is hraft.BootstrapCluster in one step, so a crash leaves all of it or nothing.
+func (s *metadataStore) bootstrap(members hraft.Configuration) error {
+	first := &hraft.Log{Index: 1, Term: 1, Type: hraft.LogConfiguration, Data: hraft.EncodeConfiguration(members)}
+	s.entries = []*hraft.Log{sealEntry(first)}
+	s.values[string(currentTerm)] = binary.BigEndian.AppendUint64(nil, 1)
+	return s.file.Replace(false)
+}
+
+// beginRebuild keeps the content only in memory until persist, because the files have this damage.
+func (s *metadataStore) beginRebuild(damage error) { s.rebuilding = damage }
+
+// load opens the files that read has verified.
+func (s *metadataStore) load(stored *storedMetadata) error {
 	s.metadataContent = stored.metadataContent
 	switch {
 	case stored.empty:
@@ -87,8 +105,18 @@ func (s *metadataStore) Rebuilding() error {
 	return s.rebuilding
 }
 
+// dataBytes returns the size of the data in all entries.
+func (s *metadataStore) dataBytes() (n int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.entries {
+		n += int64(len(l.Data))
+	}
+	return n
+}
+
 // persist replaces the damaged files by the content. A crash may leave a mixture of both, so mark is called
-// first. It must mark the replica as a joiner, durably.
+// first. It must mark the replica as a joiner, durably. The error is fs.ErrClosed after close.
 func (s *metadataStore) persist(mark func() error) error {
 	s.io.Lock()
 	defer s.io.Unlock()
@@ -96,7 +124,7 @@ func (s *metadataStore) persist(mark func() error) error {
 		return nil
 	}
 	if s.closed {
-		return ErrClosed
+		return fs.ErrClosed
 	}
 	previous, err := readSnapshots(s.dir, s.check)
 	if err == nil {
@@ -152,6 +180,10 @@ func (s *metadataStore) damage() error {
 	return errors.Join(s.rebuilding, s.snapshotDamage, s.file.Damage())
 }
 
+// abandon closes a store whose replica could not start. Unlike close, it repairs no snapshot.
+func (s *metadataStore) abandon() error { return s.file.Close() }
+
+// close verifies the files once more, and closes them.
 func (s *metadataStore) close() error {
 	s.io.Lock()
 	defer s.io.Unlock()

@@ -85,10 +85,10 @@ func testEntry(index uint64) *hraft.Log {
 
 func openTestStore(t *testing.T, dir string) *metadataStore {
 	t.Helper()
-	s := newMetadataStore(dir, metadataCheck{(&recorder{}).Verify}, slog.New(slog.DiscardHandler))
+	s := newMetadataStore(dir, func([]byte) error { return nil }, slog.New(slog.DiscardHandler))
 	stored, err := readMetadata(dir, s.check)
 	noError(t, err)
-	noError(t, s.open(stored))
+	noError(t, s.load(stored))
 	return s
 }
 
@@ -211,14 +211,14 @@ func TestChecksumsHaveTheirFormat(t *testing.T) {
 
 func filledTerms(t *testing.T) (*stableDB, string) {
 	path := filepath.Join(t.TempDir(), StableFile)
-	d, err := openStableDB(path)
+	d, err := openStableDB(path, false, nil)
 	noError(t, err)
 	ids := make([]GroupID, 150)
 	for i := range ids {
 		ids[i].Partition = int32(i)
 	}
 	values := directory.Values{"roster": []byte("roster")}
-	noError(t, d.rejoin(ids), directoryBucketOf{d}.Write(values), d.remove(ids[7]))
+	noError(t, resetToJoiners(d, ids), d.Write(values), d.change(func(tx *stableTx) { tx.deleteGroup(ids[7].key()) }))
 	return d, path
 }
 
@@ -240,7 +240,7 @@ func TestDamagedTermStoreIsRefusedOrHarmless(t *testing.T) {
 	for i := range trials(20_000) {
 		damaged := damageOnce(random, good)
 		overwrite(t, path, damaged)
-		d, err := loadStableDB(path, true, nil)
+		d, err := openStableDB(path, true, nil)
 		if err != nil {
 			if !strings.Contains(err.Error(), "--join") || !bytes.Equal(contentOf(t, path), damaged) {
 				t.Fatalf("trial %d has no remedy, or has changed the file: %v", i, err)
@@ -260,13 +260,13 @@ func TestOpenTermStoreSurvivesDamage(t *testing.T) {
 	for i := range trials(2000) {
 		overwrite(t, path, damageOnce(random, contentOf(t, path)))
 		id := GroupID{Partition: random.Int32N(150)}
-		s, err := d.group(id)
-		if noError(t, err, s.SetUint64(currentTerm, uint64(i))); i%3 == 0 {
-			noError(t, d.rejoin([]GroupID{id}))
+		if noError(t, d.group(id.key()).SetUint64(currentTerm, uint64(i))); i%3 == 0 {
+			noError(t, resetToJoiners(d, []GroupID{id}))
 		}
 		want := termsOf(d)
 		noError(t, d.Close())
-		if d, err = loadStableDB(path, true, nil); err != nil || termsOf(d) != want {
+		var err error
+		if d, err = openStableDB(path, true, nil); err != nil || termsOf(d) != want {
 			t.Fatalf("trial %d has changed the content: %v", i, err)
 		}
 	}
@@ -278,7 +278,7 @@ func TestDeletionOfTermsNamesItsKeys(t *testing.T) {
 	t.Parallel()
 	d, _ := filledTerms(t)
 	tx := d.content.Load().begin()
-	if tx.deleteGroup(GroupID{Partition: 8}); len(tx.keys()) != 1 {
+	if tx.deleteGroup(GroupID{Partition: 8}.key()); len(tx.keys()) != 1 {
 		t.Errorf("got the keys %q", tx.keys())
 	}
 	noError(t, d.Close())
@@ -294,11 +294,11 @@ func TestTermStoreSurvivesADowngrade(t *testing.T) {
 	noError(t, plain.Update(func(tx *bbolt.Tx) error {
 		return tx.Bucket([]byte(groupsBucket)).Put(key, []byte("12345678"))
 	}), plain.Close())
-	d, err = loadStableDB(path, true, nil)
+	d, err = openStableDB(path, true, nil)
 	noError(t, err)
 	noError(t, d.Close())
 	overwrite(t, path, bytes.ReplaceAll(contentOf(t, path), []byte("12345678"), []byte("12345670")))
-	if _, err := loadStableDB(path, true, nil); !errors.Is(err, boltfile.ErrDamaged) {
+	if _, err := openStableDB(path, true, nil); !errors.Is(err, boltfile.ErrDamaged) {
 		t.Errorf("the term of the earlier release has got no checksum: %v", err)
 	}
 }

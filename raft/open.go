@@ -47,10 +47,7 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 		return h.openEphemeral(c)
 	}
 	g := h.newGroup(c.ID, c.Machine)
-	stable, err := h.stable.group(c.ID)
-	if err != nil {
-		return nil, err
-	}
+	stable := h.stable.group(c.ID.key())
 	if err := g.joiner.load(stable); err != nil {
 		return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 	}

@@ -22,26 +22,26 @@ var outdatedKey = []byte("Outdated")
 //
 // The directory forgets all that it knew of other directories, because that may be of another history.
 func Rejoin(dir string, logs []GroupID) (err error) {
-	stable, err := openStableDB(filepath.Join(dir, StableFile))
+	stable, err := openStableDB(filepath.Join(dir, StableFile), false, nil)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stable.Close()) }()
-	if err := stable.markJoiners(logs, true); err != nil {
+	if err := markJoiners(stable, logs, true); err != nil {
 		return err
 	}
-	if err := stable.markJoiners([]GroupID{MetadataGroup}, false); err != nil {
+	if err := markJoiners(stable, []GroupID{MetadataGroup}, false); err != nil {
 		return err
 	}
 	id, err := newIncarnation()
 	if err != nil {
 		return err
 	}
-	return directory.Reset(directoryBucketOf{stable}, directory.ID(id))
+	return directory.Reset(stable, directory.ID(id))
 }
 
 // markJoiners makes replicas joiners from their next opening on. They keep their terms.
-func (d *stableDB) markJoiners(ids []GroupID, outdated bool) error {
+func markJoiners(d *stableDB, ids []GroupID, outdated bool) error {
 	incarnation, err := newIncarnation()
 	if err != nil {
 		return err
@@ -53,8 +53,26 @@ func (d *stableDB) markJoiners(ids []GroupID, outdated bool) error {
 	return d.change(func(tx *stableTx) {
 		for _, id := range ids {
 			for _, key := range keys {
-				tx.put(groupsBucket, append(id.appendTo(nil), key...), value)
+				tx.putIn(id.key(), key, value)
 			}
+		}
+	})
+}
+
+// resetToJoiners replaces the keys of groups by the mark of a joining replica.
+func resetToJoiners(d *stableDB, ids []GroupID) error {
+	incarnations := make([]uint64, len(ids))
+	for i := range ids {
+		var err error
+		if incarnations[i], err = newIncarnation(); err != nil {
+			return err
+		}
+	}
+	return d.change(func(tx *stableTx) {
+		for i, id := range ids {
+			tx.deleteGroup(id.key())
+			mark := binary.BigEndian.AppendUint64(nil, incarnations[i])
+			tx.putIn(id.key(), joiningKey, mark)
 		}
 	})
 }

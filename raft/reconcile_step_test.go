@@ -103,19 +103,16 @@ func TestNextStep(t *testing.T) {
 
 // A joining replica can record no vote, neither for others nor for itself.
 func TestJoiningReplicaRecordsNoVote(t *testing.T) {
-	db, err := openStableDB(t.TempDir() + "/" + StableFile)
+	db, err := openStableDB(t.TempDir()+"/"+StableFile, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
 	id := GroupID{Partition: 3}
-	if err := db.rejoin([]GroupID{id, {Partition: 4}}); err != nil {
+	if err := resetToJoiners(db, []GroupID{id, {Partition: 4}}); err != nil {
 		t.Fatal(err)
 	}
-	stable, err := db.group(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	stable := db.group(id.key())
 	g := &Group{id: id}
 	j := &g.joiner
 	if err := j.load(stable); err != nil || !j.joining.Load() || j.incarnation == 0 {
@@ -134,15 +131,14 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 	if err := g.admit(j.incarnation+2, admission{index: 1}); err == nil {
 		t.Error("took the admission of another incarnation")
 	}
-	if ids, err := db.groups(); err != nil || len(ids) != 2 || ids[0] != id {
-		t.Errorf("groups %v, %v", ids, err)
+	if ids := db.groups(); len(ids) != 2 || ids[0] != id.key() {
+		t.Errorf("groups %v", ids)
 	}
 	if err := stable.unset(joiningKey); err != nil {
 		t.Fatal(err)
 	}
-	again, err := db.group(id)
-	if err != nil || again.has(joiningKey) || !again.has(currentTerm) {
-		t.Errorf("want the term without the mark; %v", err)
+	if again := db.group(id.key()); again.has(joiningKey) || !again.has(currentTerm) {
+		t.Error("want the term without the mark")
 	}
 }
 

@@ -111,10 +111,7 @@ func TestTermNeverFalls(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer plog.Close()
-	inner, err := host.stable.group(c.id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	inner := host.stable.group(c.id.key())
 	term, err := inner.GetUint64([]byte("CurrentTerm"))
 	if err != nil {
 		t.Fatal(err)

@@ -202,13 +202,10 @@ func TestEntriesWaitUntilTheRosterIsStored(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		leader, follower := c.leader(), c.follower()
-		store := follower.host.stable
-		store.mu.Lock()
-		store.update = func(f func(*bbolt.Tx) error) error {
+		follower.host.stable.BeforeCommit.Store(new(func(*bbolt.DB) error {
 			time.Sleep(3 * quick.Lease)
-			return store.file.DB.Update(f)
-		}
-		store.mu.Unlock()
+			return nil
+		}))
 		news := directory.Entry{Index: 5, ID: 6}
 		if err := leader.host.directory.Merge(directory.Entries{{Node: 7}: news}); err != nil {
 			t.Fatal(err)

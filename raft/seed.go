@@ -1,13 +1,9 @@
 package raft
 
 import (
-	"encoding/binary"
 	"errors"
-	"fmt"
-	"log/slog"
 	"path/filepath"
 
-	hraft "github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
 	"balsa/log"
@@ -30,19 +26,13 @@ func Seed(plog *log.Log, voters []NodeID, state []byte) error {
 
 // SeedTerms creates the term store in a data directory, with the last epochs of its seeded logs.
 func SeedTerms(dir string, epochs map[GroupID]log.Epoch) error {
-	terms, err := openStableDB(filepath.Join(dir, StableFile))
+	terms, err := openStableDB(filepath.Join(dir, StableFile), false, nil)
 	if err != nil {
 		return err
 	}
 	var writes errgroup.Group // concurrent changes share a transaction
 	for id, epoch := range epochs {
-		writes.Go(func() error {
-			group, err := terms.group(id)
-			if err != nil {
-				return err
-			}
-			return group.SetUint64(currentTerm, uint64(epoch))
-		})
+		writes.Go(func() error { return terms.group(id.key()).SetUint64(currentTerm, uint64(epoch)) })
 	}
 	return errors.Join(writes.Wait(), terms.Close())
 }
@@ -51,18 +41,5 @@ func SeedTerms(dir string, epochs map[GroupID]log.Epoch) error {
 // dir is that of OpenMetadata. The next entry follows index. Each of the members needs the same
 // state.
 func SeedMetadata(dir string, members []NodeID, index log.Index, state []byte) error {
-	const term = 1
-	store := newMetadataStore(dir, metadataCheck{}, slog.New(slog.DiscardHandler))
-	store.values[string(currentTerm)] = binary.BigEndian.AppendUint64(nil, term)
-	snapshot := storedSnapshot{state: state, SnapshotMeta: hraft.SnapshotMeta{
-		Index: uint64(index), Term: term, Configuration: metadataConfiguration(members), ConfigurationIndex: 1,
-	}}
-	_, err := snapshot.write(dir, store.logger)
-	if err == nil {
-		err = store.file.Replace(false)
-	}
-	if err != nil {
-		return fmt.Errorf("seed metadata: %w", err)
-	}
-	return store.file.Close()
+	return seedMetadata(dir, metadataConfiguration(members), uint64(index), state)
 }

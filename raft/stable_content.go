@@ -93,8 +93,14 @@ func (tx *stableTx) delete(bucket string, key []byte) {
 	}
 }
 
-func (tx *stableTx) deleteGroup(id GroupID) {
-	tx.result().each(groupsBucket, id.appendTo(nil), func(key, _ []byte) { tx.delete(groupsBucket, key) })
+// putIn sets a key of a group.
+func (tx *stableTx) putIn(id stableID, key, value []byte) {
+	tx.put(groupsBucket, append(id[:], key...), value)
+}
+
+// deleteGroup deletes all keys of a group.
+func (tx *stableTx) deleteGroup(id stableID) {
+	tx.result().each(groupsBucket, id[:], func(key, _ []byte) { tx.delete(groupsBucket, key) })
 }
 
 // keys returns the argument for boltfile.File.Write.
@@ -149,7 +155,7 @@ func (c *stableCheck) visit(bucket string, key, value []byte) error {
 		c.transaction, c.storedSum = binary.BigEndian.Uint64(record), binary.BigEndian.Uint64(record[8:])
 		return nil
 	case groupsBucket:
-		if len(key) <= groupIDLen {
+		if len(key) <= len(stableID{}) {
 			return boltfile.Damagef("it has a key of %d bytes", len(key))
 		}
 	case directoryBucket:

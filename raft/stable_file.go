@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"go.etcd.io/bbolt"
 
+	"balsa/internal/wire"
 	"balsa/raft/internal/boltfile"
+	"balsa/raft/internal/directory"
 )
 
 // StableFile is the name of the file of terms and votes in HostConfig.Dir.
@@ -24,24 +25,20 @@ type stableDB struct {
 	content atomic.Pointer[stableContent] // a change is durable before it is visible
 	file    boltfile.File[*bbolt.DB]
 	io      chan struct{} // holds a token while file is used
-	// update commits a transaction. Tests make it slow.
-	update func(func(*bbolt.Tx) error) error
+	// BeforeCommit, if set, runs before each transaction. Tests make it slow, or let it fail.
+	BeforeCommit atomic.Pointer[func(*bbolt.DB) error]
 
 	mu      sync.Mutex   // guards the fields below
 	next    *stableBatch // the changes that wait for the next transaction; nil if there are none
 	writing bool         // commit runs
 }
 
-// openStableDB opens or creates a term store that no Host uses.
-func openStableDB(path string) (*stableDB, error) { return loadStableDB(path, false, nil) }
-
-// loadStableDB opens a term store. It creates it if the file is empty or missing, unless used is set. It
+// openStableDB opens a term store. It creates it if the file is empty or missing, unless used is set. It
 // does not change a damaged file. logger may be nil.
-func loadStableDB(path string, used bool, logger *slog.Logger) (*stableDB, error) {
+func openStableDB(path string, used bool, logger *slog.Logger) (*stableDB, error) {
 	d := &stableDB{io: make(chan struct{}, 1)}
 	d.file.Path, d.file.Logger = path, cmp.Or(logger, slog.New(slog.DiscardHandler))
 	d.file.OpenDB, d.file.Fill, d.file.Compare = openBolt, d.fill, d.compare
-	d.update = func(f func(*bbolt.Tx) error) error { return commitBolt(d.file.DB, f) }
 
 	var check stableCheck
 	tx, sealed := newStableContent().begin(), false
@@ -108,7 +105,12 @@ func (d *stableDB) write(changes []func(*stableTx)) error {
 	}
 	next := tx.result()
 	err := d.file.Write(tx.keys(), func() error {
-		return d.update(func(b *bbolt.Tx) error { return next.store(b, tx.changed) })
+		if before := d.BeforeCommit.Load(); before != nil {
+			if err := (*before)(d.file.DB); err != nil {
+				return err
+			}
+		}
+		return commitBolt(d.file.DB, func(b *bbolt.Tx) error { return next.store(b, tx.changed) })
 	})
 	if err == nil {
 		d.content.Store(next)
@@ -143,22 +145,37 @@ func (d *stableDB) compare(read func(boltfile.Visit) (boltfile.Info, error)) err
 	return err
 }
 
-// scrub returns the number of bytes that it has read.
+// scrub verifies the file, and writes a damaged one anew. It returns the number of bytes that it has read.
 func (d *stableDB) scrub() int64 {
 	d.io <- struct{}{}
 	defer func() { <-d.io }()
-	n, _ := d.file.Scrub() // the file logs the error, and Metadata.Damage reports it
+	n, _ := d.file.Scrub() // the file logs the error, and Damage returns it
 	return n
 }
 
-// hasTerms reports whether a partition or a coordinator shard has a key.
-func (d *stableDB) hasTerms() bool {
-	ids, _ := d.groups()
-	return slices.ContainsFunc(ids, func(id GroupID) bool { return id != MetadataGroup })
-}
+// Damage returns an error while the file is known to be damaged.
+func (d *stableDB) Damage() error { return d.file.Damage() }
 
+// Close closes the file.
 func (d *stableDB) Close() error {
 	d.io <- struct{}{}
 	defer func() { <-d.io }()
 	return d.file.Close()
+}
+
+// Read implements directory.Store.
+func (d *stableDB) Read(key string, m wire.Message) error {
+	if value, ok := d.content.Load().get(directoryBucket, []byte(key)); ok {
+		return wire.Decode(value, m)
+	}
+	return nil
+}
+
+// Write implements directory.Store.
+func (d *stableDB) Write(values directory.Values) error {
+	return d.change(func(tx *stableTx) {
+		for key, value := range values {
+			tx.put(directoryBucket, []byte(key), value)
+		}
+	})
 }

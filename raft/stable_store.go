@@ -8,8 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	hraft "github.com/hashicorp/raft"
-
 	"balsa/raft/internal/library"
 )
 
@@ -20,6 +18,9 @@ var (
 	lastVoteTerm = []byte(library.LastVoteTermKey)
 	lastVoteCand = []byte(library.LastVoteCandidateKey)
 )
+
+// stableID is the encoded id of a group. Its keys begin with it.
+type stableID [20]byte
 
 // stableBatch is the changes of one transaction.
 type stableBatch struct {
@@ -63,42 +64,16 @@ func (d *stableDB) commit() {
 }
 
 // group returns the store of one group.
-func (d *stableDB) group(id GroupID) (*stableStore, error) {
-	return &stableStore{db: d, prefix: id.appendTo(nil)}, nil
-}
-
-// remove deletes the keys of a group.
-func (d *stableDB) remove(id GroupID) error {
-	return d.change(func(tx *stableTx) { tx.deleteGroup(id) })
-}
-
-// rejoin replaces the keys of groups by the mark of a joining replica.
-func (d *stableDB) rejoin(ids []GroupID) error {
-	incarnations := make([]uint64, len(ids))
-	for i := range ids {
-		var err error
-		if incarnations[i], err = newIncarnation(); err != nil {
-			return err
-		}
-	}
-	return d.change(func(tx *stableTx) {
-		for i, id := range ids {
-			tx.deleteGroup(id)
-			mark := binary.BigEndian.AppendUint64(nil, incarnations[i])
-			tx.put(groupsBucket, append(id.appendTo(nil), joiningKey...), mark)
-		}
-	})
-}
+func (d *stableDB) group(id stableID) *stableStore { return &stableStore{db: d, prefix: id[:]} }
 
 // groups returns all groups that have a key.
-func (d *stableDB) groups() ([]GroupID, error) {
-	var ids []GroupID
+func (d *stableDB) groups() (ids []stableID) {
 	d.content.Load().each(groupsBucket, nil, func(key, _ []byte) {
-		if id := parseGroupID(key); len(ids) == 0 || ids[len(ids)-1] != id {
+		if id := stableID(key); len(ids) == 0 || ids[len(ids)-1] != id {
 			ids = append(ids, id)
 		}
 	})
-	return ids, nil
+	return ids
 }
 
 // stableStore is one group's hraft.StableStore. It reads from memory.
@@ -175,17 +150,6 @@ func (s *stableStore) GetUint64(key []byte) (uint64, error) {
 		return 0, fmt.Errorf("term store: %s has %d bytes, want 8", key, len(v))
 	}
 	return binary.BigEndian.Uint64(v), nil
-}
-
-// storeVote records durably that the replica has voted for a candidate in a term.
-func storeVote(s hraft.StableStore, term uint64, candidate NodeID) error {
-	if err := s.SetUint64(lastVoteTerm, term); err != nil {
-		return fmt.Errorf("store a vote: %w", err)
-	}
-	if err := s.Set(lastVoteCand, []byte(candidate.server())); err != nil {
-		return fmt.Errorf("store a vote: %w", err)
-	}
-	return nil
 }
 
 func (s *stableStore) write(writes map[string][]byte) error {

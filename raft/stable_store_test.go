@@ -14,7 +14,7 @@ import (
 
 func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "stable.db")
-	db, err := openStableDB(path)
+	db, err := openStableDB(path, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,11 +22,7 @@ func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range groups {
 		wg.Go(func() {
-			s, err := db.group(GroupID{Partition: int32(i)})
-			if err != nil {
-				t.Error(err)
-				return
-			}
+			s := db.group(GroupID{Partition: int32(i)}.key())
 			if _, err := s.GetUint64([]byte("CurrentTerm")); err == nil || err.Error() != "not found" {
 				t.Errorf("fresh group: err = %v; the library compares it with \"not found\"", err)
 			}
@@ -42,21 +38,18 @@ func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if err := db.remove(GroupID{Partition: 7}); err != nil {
+	if err := db.change(func(tx *stableTx) { tx.deleteGroup(GroupID{Partition: 7}.key()) }); err != nil {
 		t.Fatal(err)
 	}
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if db, err = openStableDB(path); err != nil {
+	if db, err = openStableDB(path, false, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
 	for i := range groups {
-		s, err := db.group(GroupID{Partition: int32(i)})
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := db.group(GroupID{Partition: int32(i)}.key())
 		term, err := s.GetUint64(lastVoteTerm)
 		cand, candErr := s.Get(lastVoteCand)
 		if i == 7 {
@@ -75,31 +68,28 @@ func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 // second. It returns the errors, and the number of transactions. The one with number fails fails.
 func storeTerms(t *testing.T, fails int) (errs []error, transactions int) {
 	t.Helper()
-	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"))
+	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"), false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	db.update = func(f func(*bbolt.Tx) error) error {
+	db.BeforeCommit.Store(new(func(*bbolt.DB) error {
 		time.Sleep(time.Second)
 		if transactions++; transactions == fails {
 			return errors.New("injected")
 		}
-		return db.file.DB.Update(f)
-	}
+		return nil
+	}))
 	errs = make([]error, 20)
 	var wg sync.WaitGroup
 	for i := range errs {
 		id := GroupID{Partition: int32(i)}
-		s, err := db.group(id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := db.group(id.key())
 		wg.Go(func() {
 			errs[i] = s.SetUint64(currentTerm, 1)
-			stored, err := db.group(id)
-			if ok := errs[i] == nil; err != nil || stored.used() != ok || s.used() != ok {
-				t.Errorf("group %d: the write returned %v, and the store disagrees (%v)", i, errs[i], err)
+			stored := db.group(id.key())
+			if ok := errs[i] == nil; stored.used() != ok || s.used() != ok {
+				t.Errorf("group %d: the write returned %v, and the store disagrees", i, errs[i])
 			}
 		})
 		time.Sleep(10 * time.Millisecond)
@@ -133,14 +123,11 @@ func TestFailedTransactionFailsOnlyItsOwnTerms(t *testing.T) {
 // vote must be unchanged.
 func TestStableStoreVoteIsAtomic(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "stable.db")
-	db, err := openStableDB(path)
+	db, err := openStableDB(path, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := db.group(GroupID{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := db.group(GroupID{}.key())
 	for term, cand := range map[uint64]string{3: "a"} {
 		if err := s.SetUint64(lastVoteTerm, term); err != nil {
 			t.Fatal(err)
@@ -155,28 +142,23 @@ func TestStableStoreVoteIsAtomic(t *testing.T) {
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if db, err = openStableDB(path); err != nil {
+	if db, err = openStableDB(path, false, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if s, err = db.group(GroupID{}); err != nil {
-		t.Fatal(err)
-	}
+	s = db.group(GroupID{}.key())
 	if term, err := s.GetUint64(lastVoteTerm); err != nil || term != 3 {
 		t.Errorf("vote is of term %d (%v), want 3", term, err)
 	}
 }
 
 func TestMalformedJoiningMarkIsDescribed(t *testing.T) {
-	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"))
+	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"), false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	s, err := db.group(GroupID{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := db.group(GroupID{}.key())
 	if err := s.Set(joiningKey, []byte("short")); err != nil {
 		t.Fatal(err)
 	}

@@ -47,14 +47,7 @@ func outdateIfOlder(stable *stableStore, plog *log.Log) error {
 
 // checkStop makes the metadata's replica a joiner if it ends before the entry of its last stop. It then has no
 // vote, but a recovery can still use it. The note is deleted, because a recovery may shorten the log.
-func (m *Metadata) checkStop(stored *storedMetadata) error {
-	var last uint64
-	if stored.snapshot != nil {
-		last = stored.snapshot.Index
-	}
-	if n := len(stored.entries); n > 0 {
-		last = max(last, stored.entries[n-1].Index)
-	}
+func (m *Metadata) checkStop(last uint64) error {
 	stopped, _ := m.joiner.stable.GetUint64(stopKey)
 	switch {
 	case stopped == 0:
@@ -64,7 +57,7 @@ func (m *Metadata) checkStop(stored *storedMetadata) error {
 		return nil
 	case last < stopped:
 		m.logger.Warn("the metadata is an older copy, so this node has no vote on it until it has caught up",
-			"file", m.store.file.Path, "last index", last, "index at the last stop", stopped)
+			"file", m.store.path(), "last index", last, "index at the last stop", stopped)
 		if err := m.joiner.begin(); err != nil {
 			return err
 		}

@@ -11,9 +11,9 @@ import (
 
 // forgetStop makes the term store of a stopped node that of a crash.
 func (n *testNode) forgetStop() {
-	db, err := openStableDB(filepath.Join(n.dir, StableFile))
+	db, err := openStableDB(filepath.Join(n.dir, StableFile), false, nil)
 	noError(n.c.t, err)
-	stable, _ := db.group(n.c.id)
+	stable := db.group(n.c.id.key())
 	noError(n.c.t, stable.unset(stopKey), db.Close())
 }
 

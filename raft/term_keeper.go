@@ -80,3 +80,14 @@ func (k termKeeper) SetUint64(key []byte, value uint64) error {
 	k.logger.Info("replica continues: its term is stored", "term", value)
 	return nil
 }
+
+// storeVote records durably that the replica has voted for a candidate in a term.
+func storeVote(s hraft.StableStore, term uint64, candidate NodeID) error {
+	if err := s.SetUint64(lastVoteTerm, term); err != nil {
+		return fmt.Errorf("store a vote: %w", err)
+	}
+	if err := s.Set(lastVoteCand, []byte(candidate.server())); err != nil {
+		return fmt.Errorf("store a vote: %w", err)
+	}
+	return nil
+}

@@ -50,6 +50,9 @@ func (g GroupID) appendTo(b []byte) []byte {
 	return e.B
 }
 
+// key returns the id in the term store.
+func (g GroupID) key() stableID { return stableID(g.appendTo(nil)) }
+
 // parseGroupID reads the id at the beginning of b, which has at least groupIDLen bytes.
 func parseGroupID(b []byte) (g GroupID) {
 	groupFields((&wire.Decoder{B: b}).Fields(), &g)

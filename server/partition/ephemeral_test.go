@@ -77,8 +77,7 @@ func TestExclusiveQueueNeedsNoFsync(t *testing.T) {
 	}
 	f.want("last", f.receive("m", 1), big+"/1")
 
-	known, err := f.host.Known()
-	f.must(err)
+	known := f.host.Known()
 	f.place(metadata.Partition{Replicas: []raft.NodeID{2}, Epoch: 1})
 	if n := disk.Count(vfs.OpSync).Ops + disk.Count(vfs.OpSyncDir).Ops; n > 0 || len(known) > 0 {
 		t.Errorf("%d fsyncs, and terms of %v", n, known)

@@ -33,8 +33,8 @@ func TestUnexplainedLogIsKept(t *testing.T) {
 			if kept := f.manager.KeptLogs(); len(kept) != 1 || kept[0].Bytes == 0 {
 				t.Errorf("kept logs: %v", kept)
 			}
-			if known, err := f.host.Known(); err != nil || len(known) != 1 {
-				t.Errorf("the term store knows %v, %v", known, err)
+			if known := f.host.Known(); len(known) != 1 {
+				t.Errorf("the term store knows %v", known)
 			}
 			f.restartWith(right)
 			if got := f.values(0); len(got) != 1 || len(f.manager.KeptLogs()) > 0 {

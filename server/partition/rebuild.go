@@ -30,8 +30,8 @@ func (m *Manager) awaitRestore(r *localReplica, t *metadata.Topic) error {
 	if exists, err := m.FS.Exists(r.dir); exists || err != nil {
 		return err
 	}
-	if known, err := m.Host.Known(); slices.Contains(known, r.id) || err != nil {
-		return err
+	if slices.Contains(m.Host.Known(), r.id) {
+		return nil
 	}
 	if m.Restore == nil {
 		return errNoArchive

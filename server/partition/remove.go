@@ -204,10 +204,7 @@ func (m *Manager) ForgetDeleted(image *metadata.Image) error {
 	m.syncing.Lock() // so that no replica is opened now
 	defer m.syncing.Unlock()
 	image = m.newest(image)
-	known, err := m.Host.Known()
-	if err != nil {
-		return fmt.Errorf("list the groups in the term store: %w", err)
-	}
+	known := m.Host.Known()
 	removed := image.Removed(raft.NoNode)
 	return inParallel(removeConcurrency, known, func(id raft.GroupID) error {
 		_, exists := image.Partition(id.Topic, id.Partition)

@@ -176,10 +176,7 @@ func (m *Manager) EndRejoining() error {
 	m.mu.RLock()
 	ids := slices.Collect(maps.Keys(m.aside))
 	m.mu.RUnlock()
-	known, err := m.Host.Known()
-	if err != nil {
-		return err
-	}
+	known := m.Host.Known()
 	marked := map[raft.GroupID]bool{} // as joiners or as outdated, which Leave would undo
 	for _, id := range known {
 		marked[id] = true

@@ -76,13 +76,13 @@ func TestReplicaThatReturnsJoins(t *testing.T) {
 	if err := f.manager.ForgetDeleted(f.image); err != nil {
 		t.Fatal(err)
 	}
-	if known, err := f.host.Known(); err != nil || len(known) != 1 {
-		t.Errorf("the term store knows %v, %v", known, err)
+	if known := f.host.Known(); len(known) != 1 {
+		t.Errorf("the term store knows %v", known)
 	}
 	f.manager.mayDelete = true
 	f.place(metadata.Partition{}) // the topic is deleted
-	if known, err := f.host.Known(); err != nil || len(known) != 0 {
-		t.Errorf("of a deleted topic the term store knows %v, %v", known, err)
+	if known := f.host.Known(); len(known) != 0 {
+		t.Errorf("of a deleted topic the term store knows %v", known)
 	}
 }
 
@@ -349,8 +349,8 @@ func TestSetAsideReplicaIsDeleted(t *testing.T) {
 			if names := f.onDisk(); len(names) > 0 {
 				t.Errorf("left on disk: %v", names)
 			}
-			if known, err := f.host.Known(); err != nil || len(known) != c.known {
-				t.Errorf("the term store knows %v, %v", known, err)
+			if known := f.host.Known(); len(known) != c.known {
+				t.Errorf("the term store knows %v", known)
 			}
 			if len(c.next.Replicas) == 0 {
 				return
