@@ -13,6 +13,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"balsa/log/vfs"
+	"balsa/raft/internal/termstore"
 )
 
 // These tests cover stores that cannot do their part for hashicorp/raft.
@@ -82,20 +83,20 @@ func TestMetadataLeaderStoresAChangeOfMembers(t *testing.T) {
 // A term store that is an older copy lacks the last votes. The replica may have voted in the term
 // of the log's last entry, so it must not vote in that term again.
 func TestOlderTermStore(t *testing.T) {
-	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"), false, nil)
+	db, err := termstore.Open(filepath.Join(t.TempDir(), "stable.db"), false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	s := db.group(GroupID{}.key())
+	s := db.Group(GroupID{}.key())
 	k := termKeeper{s, t.Context(), slog.New(slog.DiscardHandler)}
 	state := func() (got []uint64) {
 		term, _ := s.GetUint64(currentTerm)
 		voted, _ := s.GetUint64(lastVoteTerm)
 		return append(got, term, voted)
 	}
-	if err := errors.Join(k.begin(0), k.SetUint64(currentTerm, 0)); err != nil || s.used() { // as at a start
-		t.Errorf("a new replica has written to the term store: %t, %v", s.used(), err)
+	if err := errors.Join(k.begin(0), k.SetUint64(currentTerm, 0)); err != nil || s.Used() { // as at a start
+		t.Errorf("a new replica has written to the term store: %t, %v", s.Used(), err)
 	}
 	if err := errors.Join(k.SetUint64(currentTerm, 5), k.begin(5)); err != nil || !slices.Equal(state(), []uint64{5, 0}) {
 		t.Errorf("a store as new as the log: term and vote %d, %v", state(), err)

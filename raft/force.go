@@ -53,8 +53,8 @@ func (g *Group) Standing() Standing {
 
 // Standing returns that of a replica whose log is open, but not its group.
 func (h *Host) Standing(id GroupID, plog *log.Log, checkpoint log.Checkpoint) (Standing, error) {
-	stable := h.stable.group(id.key())
-	s := Standing{Joining: stable.has(joiningKey) || isOutdated(stable, plog)}
+	stable := h.stable.Group(id.key())
+	s := Standing{Joining: stable.Has(joiningKey) || isOutdated(stable, plog)}
 	s.Term, _ = stable.GetUint64(currentTerm) // 0 if there is none
 	if s.LastIndex, s.LastEpoch = plog.LastEntry(); checkpoint.State == nil {
 		return s, nil

@@ -213,7 +213,7 @@ func (h *heartbeats) exchange(ctx context.Context, s *session, due []beat) {
 	h.setSpace(status.space)
 	h.setWithdrawn(s, status.withdrawn)
 	now := time.Now()
-	s.distance.observe(sent, now)
+	s.distance.Observe(sent, now)
 	for _, b := range due {
 		switch result := nextBeatResult(&d); {
 		case result == beatRefused:

@@ -20,7 +20,11 @@ import (
 	"balsa/raft/internal/directory"
 	"balsa/raft/internal/library"
 	"balsa/raft/internal/link"
+	"balsa/raft/internal/termstore"
 )
+
+// StableFile is the name of the file of terms and votes in HostConfig.Dir.
+const StableFile = "stable.db"
 
 // HostConfig configures a Host.
 type HostConfig struct {
@@ -80,7 +84,7 @@ type Host struct {
 	sick        atomic.Bool  // see Withdraw
 	held        atomic.Bool  // see HostConfig.Held
 	cutTime     atomic.Int64 // see PlanCut, in ns since 1970; 0: none
-	stable      *stableDB
+	stable      *termstore.DB
 	notices     notices
 	pool        bytepool.Pool
 	answers     sync.Pool // empty channels for answers of the library
@@ -116,7 +120,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	if err := library.Check(); err != nil {
 		return nil, err
 	}
-	stable, err := openStableDB(filepath.Join(c.Dir, StableFile), c.Used, c.Logger)
+	stable, err := termstore.Open(filepath.Join(c.Dir, StableFile), c.Used, c.Logger)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +152,7 @@ func NewHost(c HostConfig) (*Host, error) {
 	h.running.Go(func() { timers.Every(h.ctx, time.Second, h.takeOutFailed) })
 	h.running.Go(func() { timers.Every(h.ctx, time.Second, h.saveCheckpoints) })
 	h.running.Go(func() { h.seekLeaders(h.ctx) })
-	h.running.Go(func() { keepScrubbing(h.ctx, stable.scrub) })
+	h.running.Go(func() { keepScrubbing(h.ctx, stable.Scrub) })
 	if h.listener != nil {
 		h.running.Go(func() { h.endpoint.Listen(h.ctx, h.listener, h.newInbound) })
 	}
@@ -255,7 +259,7 @@ func (h *Host) peer(n NodeID) *peer {
 
 // Known returns the groups that have an entry in the store of terms and votes.
 func (h *Host) Known() (ids []GroupID) {
-	for _, key := range h.stable.groups() {
+	for _, key := range h.stable.Groups() {
 		ids = append(ids, parseGroupID(key[:]))
 	}
 	return ids
@@ -273,7 +277,7 @@ func (h *Host) Leave(id GroupID) error {
 
 // Remove deletes the terms and votes of a group that will never exist again, and leaves no mark.
 func (h *Host) Remove(id GroupID) error {
-	if err := h.stable.change(func(tx *stableTx) { tx.deleteGroup(id.key()) }); err != nil {
+	if err := h.stable.Change(func(tx *termstore.Tx) { tx.DeleteGroup(id.key()) }); err != nil {
 		return fmt.Errorf("remove raft group %s: %w", id, err)
 	}
 	return nil

@@ -66,7 +66,7 @@ func TestIdleLeaderUpdatesAReopenedReplica(t *testing.T) {
 				if err := errors.Join(n.group.Close(), n.plog.Close()); err != nil {
 					t.Fatal(err)
 				}
-				noError(t, n.group.joiner.stable.unset(stopKey)) // a replica with a disk error writes none
+				noError(t, n.group.joiner.stable.Unset(stopKey)) // a replica with a disk error writes none
 				n.fs = disk
 				n.open()
 				c.same(want)

@@ -15,6 +15,9 @@ import (
 	"balsa/internal/invariant"
 	"balsa/log"
 	"balsa/raft/internal/directory"
+	"balsa/raft/internal/library"
+	"balsa/raft/internal/metastore"
+	"balsa/raft/internal/termstore"
 )
 
 // joiningKey marks a joining replica in the store of terms and votes. Its value is the replica's
@@ -36,9 +39,9 @@ var errJoining = errors.New("this replica is joining the group and has no vote y
 // Each start with nothing is a new incarnation, a random number. An admission names the
 // incarnation, so it cannot be applied to a later one.
 type joiner struct {
-	stable *stableStore // holds the mark; the metadata group's votes are elsewhere
+	stable *termstore.Group // holds the mark; the metadata group's votes are elsewhere
 	// store is that of the metadata group, and nil in other groups.
-	store *metadataStore
+	store *metastore.Store
 
 	joining atomic.Bool
 
@@ -67,10 +70,10 @@ func newIncarnation() (uint64, error) {
 }
 
 // load reads the mark of a joining replica.
-func (j *joiner) load(stable *stableStore) error {
+func (j *joiner) load(stable *termstore.Group) error {
 	j.stable = stable
 	mark, err := stable.Get(joiningKey)
-	if errors.Is(err, errNotFound) {
+	if errors.Is(err, library.ErrNotFound) {
 		j.incarnation, err = newIncarnation()
 		return err
 	}
@@ -103,13 +106,13 @@ func (j *joiner) begin() error {
 func (j *joiner) end() error {
 	if j.store != nil {
 		mark := func() error { return j.stable.Set(joiningKey, binary.BigEndian.AppendUint64(nil, j.incarnation)) }
-		if err := j.store.persist(mark); errors.Is(err, fs.ErrClosed) {
+		if err := j.store.Persist(mark); errors.Is(err, fs.ErrClosed) {
 			return ErrClosed
 		} else if err != nil {
 			return err
 		}
 	}
-	if err := j.stable.unset(joiningKey); err != nil {
+	if err := j.stable.Unset(joiningKey); err != nil {
 		return err
 	}
 	j.joining.Store(false)

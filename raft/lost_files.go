@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"balsa/log"
+	"balsa/raft/internal/termstore"
 )
 
 // Outdate stops a replica whose log has lost files. Host.Open returns ErrOutdated until the log has all
@@ -47,7 +48,7 @@ func entryMark(plog *log.Log, index log.Index) []byte {
 }
 
 // isOutdated reports whether a log may lack entries that the replica has acknowledged.
-func isOutdated(stable *stableStore, plog *log.Log) bool {
+func isOutdated(stable *termstore.Group, plog *log.Log) bool {
 	mark, err := stable.Get(outdatedKey)
 	if len(mark) != markBytes {
 		return err == nil
@@ -62,37 +63,37 @@ func hasEntry(plog *log.Log, mark []byte) bool {
 }
 
 // checkOutdated returns ErrOutdated if isOutdated.
-func checkOutdated(stable *stableStore, plog *log.Log) error {
+func checkOutdated(stable *termstore.Group, plog *log.Log) error {
 	if err := outdateIfOlder(stable, plog); err != nil {
 		return err
 	}
 	switch {
 	case isOutdated(stable, plog):
 		return ErrOutdated
-	case stable.has(outdatedKey):
-		return stable.unset(outdatedKey) // a later leader may remove uncommitted entries
+	case stable.Has(outdatedKey):
+		return stable.Unset(outdatedKey) // a later leader may remove uncommitted entries
 	}
 	return nil
 }
 
 // NeedsLog reports whether this node has taken part in a group, so that an empty log would not do.
 func (h *Host) NeedsLog(id GroupID) bool {
-	stable := h.stable.group(id.key())
-	return stable.used() && (!stable.has(joiningKey) || stable.has(outdatedKey))
+	stable := h.stable.Group(id.key())
+	return stable.Used() && (!stable.Has(joiningKey) || stable.Has(outdatedKey))
 }
 
 // Salvage lets an outdated replica open as a joiner, for Group.Force.
 func (h *Host) Salvage(id GroupID) error {
-	stable := h.stable.group(id.key())
-	if stable.has(outdatedKey) && !stable.has(joiningKey) {
+	stable := h.stable.Group(id.key())
+	if stable.Has(outdatedKey) && !stable.Has(joiningKey) {
 		if err := markJoiners(h.stable, []GroupID{id}, false); err != nil {
 			return err
 		}
 	}
-	if stable.has(stopKey) {
-		if err := stable.unset(stopKey); err != nil {
+	if stable.Has(stopKey) {
+		if err := stable.Unset(stopKey); err != nil {
 			return err
 		}
 	}
-	return stable.unset(outdatedKey)
+	return stable.Unset(outdatedKey)
 }

@@ -44,7 +44,7 @@ func TestOutdatedReplicaRefusesALongerLogOfAnEarlierTerm(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the replica has stopped", func() bool { return f.group.TakenOut() != nil })
-	if !f.host.stable.group(c.id.key()).has(outdatedKey) {
+	if !f.host.stable.Group(c.id.key()).Has(outdatedKey) {
 		t.Error("the replica is not marked as outdated")
 	}
 	older, _, err := log.Open("log", log.Options{FS: vfs.NewMem()})

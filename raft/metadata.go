@@ -11,18 +11,19 @@ import (
 
 	"balsa/raft/internal/boltfile"
 	"balsa/raft/internal/directory"
+	"balsa/raft/internal/metastore"
 )
 
 // MetadataGroup is the id of the cluster-metadata group.
 var MetadataGroup = GroupID{}
 
 // MetadataFile is the name of the metadata group's log in its directory.
-const MetadataFile = "raft.db"
+const MetadataFile = metastore.File
 
 // Metadata is the replica of the cluster-metadata group.
 type Metadata struct {
 	*Group
-	store     *metadataStore
+	store     *metastore.Store
 	machine   *metadataState
 	trimmer   *trimmer
 	scrubbing sync.WaitGroup // the goroutine of the scrubs; it ends with the group
@@ -41,16 +42,16 @@ type Metadata struct {
 func (h *Host) OpenMetadata(dir string, members []NodeID, machine MetadataMachine) (*Metadata, error) {
 	g := h.newGroup(MetadataGroup, machine)
 	m := &Metadata{
-		Group: g, store: newMetadataStore(dir, machine.Verify, g.logger), trimmer: &trimmer{group: g},
+		Group: g, store: metastore.New(dir, machine.Verify, g.logger), trimmer: &trimmer{group: g},
 		machine: newMetadataState(machine, func() { g.trans.committed.wake() }),
 	}
 	g.fsm, g.joiner.store = m.machine, m.store
-	err := g.joiner.load(h.stable.group(MetadataGroup.key()))
+	err := g.joiner.load(h.stable.Group(MetadataGroup.key()))
 	if err == nil {
 		err = m.start(members)
 	}
 	if err != nil {
-		return nil, errors.Join(cmp.Or(m.Err(), err), m.store.abandon())
+		return nil, errors.Join(cmp.Or(m.Err(), err), m.store.Abandon())
 	}
 	m.scrubbing.Go(func() { keepScrubbing(g.trans.ctx, m.scrub) })
 	return m, nil
@@ -65,7 +66,7 @@ func (m *Metadata) start(members []NodeID) error {
 	}
 	if errors.Is(err, boltfile.ErrDamaged) {
 		// No mark is stored: with good files the next start is that of a full member.
-		m.store.beginRebuild(err)
+		m.store.BeginRebuild(err)
 		m.joiner.joining.Store(true)
 	} else if err != nil {
 		return fmt.Errorf("open the metadata: %w", err)
@@ -73,37 +74,37 @@ func (m *Metadata) start(members []NodeID) error {
 	if err := h.directory.Advance(state); err != nil {
 		return err
 	}
-	m.trimmer.bytes.Store(m.store.dataBytes())
+	m.trimmer.bytes.Store(m.store.DataBytes())
 	return h.startGroup(m.Group, h.timing.config(true), &metadataLog{m.store, m.Group, m.trimmer}, m.store, m.store)
 }
 
 // openStore opens the replica's files, or creates them. It returns boltfile.ErrDamaged, and changes nothing, if
 // the replica may have forgotten something.
 func (m *Metadata) openStore(members []NodeID) error {
-	stored, err := m.store.read(m.host.cluster(), m.machine.machine.ClusterOf)
+	stored, err := m.store.Read(m.host.cluster(), m.machine.machine.ClusterOf)
 	if err == nil {
-		err = m.checkStop(stored.last())
+		err = m.checkStop(stored.Last())
 	}
 	switch {
 	case err != nil:
 		return err
-	case !stored.isBlank() || m.Joining():
-		return m.store.load(stored)
+	case !stored.IsBlank() || m.Joining():
+		return m.store.Load(stored)
 	case m.host.used || m.host.directory.Roster().State == directory.Member:
-		return m.store.describeBlank(stored)
+		return m.store.DescribeBlank(stored)
 	case len(members) == 0:
 		if err := m.joiner.begin(); err != nil {
 			return err
 		}
-		return m.store.load(stored)
+		return m.store.Load(stored)
 	}
-	return m.store.bootstrap(metadataConfiguration(members))
+	return m.store.Bootstrap(metadataConfiguration(members))
 }
 
 // scrub verifies the files. A leader that cannot repair them asks another voter to take over.
 func (m *Metadata) scrub() int64 {
-	n := m.store.scrub()
-	if m.store.damage() != nil {
+	n := m.store.Scrub()
+	if m.store.Damage() != nil {
 		m.appendRefused()
 	}
 	return n
@@ -114,7 +115,7 @@ func (m *Metadata) scrub() int64 {
 func (m *Metadata) Rebuilding() error { return m.store.Rebuilding() }
 
 // Damage returns an error while the metadata's files or the term store are known to be damaged.
-func (m *Metadata) Damage() error { return errors.Join(m.store.damage(), m.host.stable.Damage()) }
+func (m *Metadata) Damage() error { return errors.Join(m.store.Damage(), m.host.stable.Damage()) }
 
 // Halted returns a channel that is closed when the state machine has met an entry or a snapshot of a later
 // release. It applies nothing more, so the caller should stop the node. Err has the reason.
@@ -124,7 +125,7 @@ func (m *Metadata) Halted() <-chan struct{} { return m.machine.halted }
 func (m *Metadata) Err() error { return m.machine.err() }
 
 // DropMetadata deletes the log and the snapshots in a directory of OpenMetadata, and leaves an empty log.
-func DropMetadata(dir string) error { return dropMetadata(dir) }
+func DropMetadata(dir string) error { return metastore.Drop(dir) }
 
 // MetadataVoters is the number of brokers that vote on the metadata. Five can lose two.
 const MetadataVoters = 5
@@ -142,7 +143,7 @@ func (m *Metadata) Close() error {
 	err := m.Group.Close()
 	m.trimmer.running.Wait()
 	m.scrubbing.Wait()
-	return errors.Join(err, m.store.close())
+	return errors.Join(err, m.store.Close())
 }
 
 // checkAppend refuses damaged entries of the metadata. Frames have no checksum of their own.
@@ -150,7 +151,7 @@ func (g *Group) checkAppend(from NodeID, req *hraft.AppendEntriesRequest) error 
 	if g.id != MetadataGroup {
 		return nil
 	}
-	return g.refuseMetadata(from, g.joiner.store.checkAppend(req))
+	return g.refuseMetadata(from, g.joiner.store.CheckAppend(req))
 }
 
 // checkInstall is checkAppend for a snapshot.
@@ -162,7 +163,7 @@ func (h *Host) checkInstall(ctx context.Context, from NodeID, r *snapshotRequest
 	if err != nil {
 		return err
 	}
-	return g.refuseMetadata(from, g.joiner.store.checkSnapshot(&r.install, r.snapshot))
+	return g.refuseMetadata(from, g.joiner.store.CheckSnapshot(&r.install, r.snapshot))
 }
 
 // refuseMetadata logs the error of a check, which may be nil, and returns the one for the sender.
@@ -170,7 +171,7 @@ func (g *Group) refuseMetadata(from NodeID, err error) error {
 	if err == nil {
 		return nil
 	}
-	if errors.Is(err, errLaterRelease) {
+	if errors.Is(err, metastore.ErrLaterRelease) {
 		g.logger.Error("refused metadata from the controller", "peer", from, "err", err)
 		return err
 	}

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +15,8 @@ import (
 
 	"balsa/internal/wire"
 	"balsa/log/batch"
+	"balsa/raft/internal/boltfile"
+	"balsa/raft/internal/filetest"
 	"balsa/raft/internal/link"
 )
 
@@ -48,12 +51,12 @@ func TestDamagedMetadataIsRebuiltAtTheStart(t *testing.T) {
 					c.commitMetadata("payload")
 					n := c.nodes[0]
 					c.down(n)
-					damaged := damage(contentOf(t, n.metadataFile()))
-					overwrite(t, n.metadataFile(), damaged)
+					damaged := damage(filetest.Content(t, n.metadataFile()))
+					filetest.Overwrite(t, n.metadataFile(), damaged)
 					c.up(n)
 					time.Sleep(time.Minute)
 					m := c.metadata[n]
-					if !m.Joining() || m.Damage() == nil || !bytes.Equal(contentOf(t, n.metadataFile()), damaged) {
+					if !m.Joining() || m.Damage() == nil || !bytes.Equal(filetest.Content(t, n.metadataFile()), damaged) {
 						t.Fatalf("joining %t, damage %v, or the file has changed", m.Joining(), m.Damage())
 					}
 					eventually(t, "the replica votes", func() bool {
@@ -63,7 +66,7 @@ func TestDamagedMetadataIsRebuiltAtTheStart(t *testing.T) {
 					noError(t, m.Damage())
 					c.down(n)
 					c.up(n)
-					if c.metadata[n].Joining() || !bytes.Contains(contentOf(t, n.metadataFile()), []byte("payload")) {
+					if c.metadata[n].Joining() || !bytes.Contains(filetest.Content(t, n.metadataFile()), []byte("payload")) {
 						t.Error("the rebuilt replica is not on the disk")
 					}
 				})
@@ -80,8 +83,8 @@ func TestEmptyMetadataOfAMajorityWaitsForItsFiles(t *testing.T) {
 				c.down(c.nodes...)
 				good := map[*testNode][]byte{}
 				for _, n := range c.nodes[:empty] {
-					good[n] = contentOf(t, n.metadataFile())
-					overwrite(t, n.metadataFile(), nil)
+					good[n] = filetest.Content(t, n.metadataFile())
+					filetest.Overwrite(t, n.metadataFile(), nil)
 				}
 				c.up(c.nodes...)
 				time.Sleep(time.Minute)
@@ -95,7 +98,7 @@ func TestEmptyMetadataOfAMajorityWaitsForItsFiles(t *testing.T) {
 					t.Fatal("a recovery has begun from an empty replica")
 				}
 				for n, content := range good { // the nodes still run
-					overwrite(t, n.metadataFile(), content)
+					filetest.Overwrite(t, n.metadataFile(), content)
 				}
 				time.Sleep(time.Minute)
 				c.down(c.nodes...)
@@ -112,15 +115,15 @@ func TestScrubRepairsTheFilesOfALeader(t *testing.T) {
 		leader := c.controller()
 		n := c.nodes[leader.Host()-1]
 		terms := filepath.Join(n.dir, StableFile)
-		overwrite(t, n.metadataFile(), flipPayload(contentOf(t, n.metadataFile())))
-		overwrite(t, terms, nil)
+		filetest.Overwrite(t, n.metadataFile(), flipPayload(filetest.Content(t, n.metadataFile())))
+		filetest.Overwrite(t, terms, nil)
 		var last hraft.Log
 		if err := leader.trans.logs.GetLog(leader.raft.LastIndex(), &last); string(last.Data) != "payload" {
 			t.Errorf("the leader would send %q, %v", last.Data, err)
 		}
 		time.Sleep(scrubPause + time.Second)
-		_, err := leader.store.read("", nil)
-		if noError(t, err, leader.Damage()); len(contentOf(t, terms)) == 0 {
+		_, err := leader.store.Read("", nil)
+		if noError(t, err, leader.Damage()); len(filetest.Content(t, terms)) == 0 {
 			t.Error("the term store is still empty")
 		}
 	})
@@ -132,7 +135,7 @@ func TestLeaderThatCannotRepairItsFileMakesWay(t *testing.T) {
 		leader := c.controller()
 		path := c.nodes[leader.Host()-1].metadataFile()
 		noError(t, os.MkdirAll(filepath.Join(path+".new", "obstacle"), 0o700))
-		overwrite(t, path, flipPayload(contentOf(t, path)))
+		filetest.Overwrite(t, path, flipPayload(filetest.Content(t, path)))
 		time.Sleep(scrubPause + time.Second)
 		if leader.Damage() == nil || c.controller() == leader {
 			t.Errorf("damage: %v; node %d leads", leader.Damage(), c.controller().Host())
@@ -141,6 +144,13 @@ func TestLeaderThatCannotRepairItsFileMakesWay(t *testing.T) {
 		time.Sleep(scrubPause + time.Second)
 		noError(t, leader.Damage())
 	})
+}
+
+// sealed gives an entry its checksum.
+func sealed(l *hraft.Log) *hraft.Log {
+	header := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.Index), l.Term)
+	l.Extensions = binary.BigEndian.AppendUint32(nil, boltfile.Sum(append(header, byte(l.Type)), l.Data))
+	return l
 }
 
 // picky is a state machine whose payloads are damaged if they say so.
@@ -178,11 +188,11 @@ func TestFollowerRefusesDamagedMetadata(t *testing.T) {
 			"a member":    {Term: term, Type: hraft.LogConfiguration, Data: renamed},
 			"no checksum": {Term: term},
 			"term":        {Term: term + 1},
-			"index":       sealEntry(&hraft.Log{Index: last, Term: term}),
+			"index":       sealed(&hraft.Log{Index: last, Term: term}),
 		} {
 			if name != "index" && name != "no checksum" {
 				l.Index = last + 1
-				l = sealEntry(l)
+				l = sealed(l)
 			}
 			header := wire.Append(nil, &appendHeader{term: term, prevIndex: last, prevTerm: term, count: 1})
 			refuses(name, link.FrameAppend, wire.Append(header, (*metadataEntry)(l)))
@@ -193,4 +203,11 @@ func TestFollowerRefusesDamagedMetadata(t *testing.T) {
 		request := &snapshotRequest{install: install, snapshot: []byte("damaged")}
 		refuses("snapshot", link.FrameSnapshot, wire.Append(nil, request))
 	})
+}
+
+func noError(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
 }

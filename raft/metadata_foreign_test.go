@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"balsa/raft/internal/filetest"
 )
 
 // namedCluster finds the id of its cluster in a snapshot, or in an entry.
@@ -30,7 +32,7 @@ func TestMetadataOfAnotherClusterIsRefused(t *testing.T) {
 					noError(t, trim(c.metadata[n].raft))
 				}
 				c.down(n)
-				before := contentOf(t, n.metadataFile())
+				before := filetest.Content(t, n.metadataFile())
 				open := func(own string) (err error) {
 					n.startHost()
 					defer c.down(n)
@@ -41,7 +43,7 @@ func TestMetadataOfAnotherClusterIsRefused(t *testing.T) {
 				if err := open("west"); err == nil || !strings.Contains(err.Error(), "metadata of cluster east") {
 					t.Errorf("in another cluster's directory: %v", err)
 				}
-				if !bytes.Equal(contentOf(t, n.metadataFile()), before) {
+				if !bytes.Equal(filetest.Content(t, n.metadataFile()), before) {
 					t.Error("the file has changed")
 				}
 				noError(t, open("east"))

@@ -10,6 +10,7 @@ import (
 
 	"balsa/log"
 	"balsa/log/batch"
+	"balsa/raft/internal/metastore"
 )
 
 // metadataState is the hraft.FSM of a MetadataMachine.
@@ -28,7 +29,7 @@ func newMetadataState(machine MetadataMachine, applying func()) *metadataState {
 // err returns the reason why the state machine has halted, or nil.
 func (f *metadataState) err() error {
 	if err := f.machine.Err(); err != nil {
-		return fmt.Errorf("%w; %w", err, errLaterRelease)
+		return fmt.Errorf("%w; %w", err, metastore.ErrLaterRelease)
 	}
 	return nil
 }
@@ -63,7 +64,7 @@ func (f *metadataState) Snapshot() (hraft.FSMSnapshot, error) {
 	if err := f.err(); err != nil {
 		return nil, err // the snapshot would replace entries that were not applied
 	}
-	return metadataSnapshot(f.machine.Snapshot()), nil
+	return metastore.Snapshot(f.machine.Snapshot()), nil
 }
 
 func (f *metadataState) Restore(r io.ReadCloser) error {
@@ -76,14 +77,3 @@ func (f *metadataState) Restore(r io.ReadCloser) error {
 	defer f.noteHalt()
 	return f.machine.Restore(b)
 }
-
-type metadataSnapshot []byte
-
-func (s metadataSnapshot) Persist(sink hraft.SnapshotSink) error {
-	if _, err := sink.Write(s); err != nil {
-		return errors.Join(err, sink.Cancel())
-	}
-	return sink.Close()
-}
-
-func (s metadataSnapshot) Release() {}

@@ -9,6 +9,7 @@ import (
 
 	"balsa/log"
 	"balsa/raft/internal/directory"
+	"balsa/raft/internal/library"
 )
 
 // GroupConfig says how to open a replica.
@@ -47,20 +48,20 @@ func (h *Host) Open(c GroupConfig) (*Group, error) {
 		return h.openEphemeral(c)
 	}
 	g := h.newGroup(c.ID, c.Machine)
-	stable := h.stable.group(c.ID.key())
+	stable := h.stable.Group(c.ID.key())
 	if err := g.joiner.load(stable); err != nil {
 		return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 	}
 	if err := checkOutdated(stable, c.Log); err != nil {
 		return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 	}
-	if c.Seeded && !stable.used() {
+	if c.Seeded && !stable.Used() {
 		if err := stable.SetUint64(currentTerm, uint64(c.Log.LastEpoch())); err != nil {
 			return nil, fmt.Errorf("open raft group %s: %w", c.ID, err)
 		}
 	}
 	if c.Checkpoint.State == nil && !g.Joining() {
-		if stable.used() {
+		if stable.Used() {
 			return nil, fmt.Errorf("open raft group %s: %w", c.ID, ErrLostLog)
 		}
 		if c.Joins {
@@ -169,7 +170,7 @@ func (h *Host) startGroup(g *Group, conf *hraft.Config, logs hraft.LogStore, sta
 	logs, snaps = brakedLogs{logs, &g.reads, &g.trans.brake}, brakedSnapshots{snaps, &g.trans.brake}
 	g.votes, g.trans.logs = stable, logs
 	conf.LocalID = hraft.ServerID(h.node.server())
-	conf.Logger = newHclog(g.logger)
+	conf.Logger = library.NewLogger(g.logger)
 	terms := termKeeper{stable, g.trans.ctx, g.logger}
 	var last log.Epoch // stays 0 in the metadata group: its terms and log are in one file
 	if g.plog != nil {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"balsa/raft/internal/directory"
+	"balsa/raft/internal/termstore"
 )
 
 // ErrOutdated means that a replica's log may lack entries that it has acknowledged. It wraps ErrLostLog, so
@@ -22,7 +23,7 @@ var outdatedKey = []byte("Outdated")
 //
 // The directory forgets all that it knew of other directories, because that may be of another history.
 func Rejoin(dir string, logs []GroupID) (err error) {
-	stable, err := openStableDB(filepath.Join(dir, StableFile), false, nil)
+	stable, err := termstore.Open(filepath.Join(dir, StableFile), false, nil)
 	if err != nil {
 		return err
 	}
@@ -41,7 +42,7 @@ func Rejoin(dir string, logs []GroupID) (err error) {
 }
 
 // markJoiners makes replicas joiners from their next opening on. They keep their terms.
-func markJoiners(d *stableDB, ids []GroupID, outdated bool) error {
+func markJoiners(d *termstore.DB, ids []GroupID, outdated bool) error {
 	incarnation, err := newIncarnation()
 	if err != nil {
 		return err
@@ -50,17 +51,17 @@ func markJoiners(d *stableDB, ids []GroupID, outdated bool) error {
 	if outdated {
 		keys = append(keys, outdatedKey)
 	}
-	return d.change(func(tx *stableTx) {
+	return d.Change(func(tx *termstore.Tx) {
 		for _, id := range ids {
 			for _, key := range keys {
-				tx.putIn(id.key(), key, value)
+				tx.Put(id.key(), key, value)
 			}
 		}
 	})
 }
 
 // resetToJoiners replaces the keys of groups by the mark of a joining replica.
-func resetToJoiners(d *stableDB, ids []GroupID) error {
+func resetToJoiners(d *termstore.DB, ids []GroupID) error {
 	incarnations := make([]uint64, len(ids))
 	for i := range ids {
 		var err error
@@ -68,11 +69,11 @@ func resetToJoiners(d *stableDB, ids []GroupID) error {
 			return err
 		}
 	}
-	return d.change(func(tx *stableTx) {
+	return d.Change(func(tx *termstore.Tx) {
 		for i, id := range ids {
-			tx.deleteGroup(id.key())
+			tx.DeleteGroup(id.key())
 			mark := binary.BigEndian.AppendUint64(nil, incarnations[i])
-			tx.putIn(id.key(), joiningKey, mark)
+			tx.Put(id.key(), joiningKey, mark)
 		}
 	})
 }

@@ -44,9 +44,9 @@ type session struct {
 	rosters     *directory.Exchange
 	conns       [link.Classes]*link.Conn
 	done        chan struct{} // closed when any connection broke
-	window      congestionWindow
+	window      link.Window
 	// distance is the round trip of heartbeats. They touch no disk, so the shortest is that of the network.
-	distance shortestTrip
+	distance link.ShortestTrip
 	// ahead bounds the appends that all groups together have sent ahead. Each counts as link.SmallFrame at
 	// least. The limit is for each node, so that one that hangs costs the others nothing.
 	ahead *semaphore.Weighted

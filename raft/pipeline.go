@@ -63,7 +63,7 @@ func (f *flight) acknowledged() bool {
 // sendEntries returns a chunk with the follower's answer to a request. If the follower has acknowledged
 // it, the chunk may end before or after the request's entries, and it may begin after their first.
 func (t *groupTransport) sendEntries(s *session, n NodeID, req *hraft.AppendEntriesRequest) (c *chunk, err error) {
-	if s.distance.get() < leastGap {
+	if s.distance.Get() < leastGap {
 		return t.sendAlone(s, n, req)
 	}
 	// The pipeline returns to the state that it came from, because forget may replace that meanwhile.
@@ -129,7 +129,7 @@ func (t *groupTransport) sendPipelined(p *pipeline, req *hraft.AppendEntriesRequ
 
 // start adds a chunk, and calls send on a new goroutine.
 func (p *pipeline) start(c *chunk, send func() error) {
-	now, distance, service := time.Now(), p.session.distance.get(), p.expect(c)
+	now, distance, service := time.Now(), p.session.distance.Get(), p.expect(c)
 	f := &flight{chunk: c, started: now, overdue: now.Add(distance + 2*service), done: make(chan struct{})}
 	gap := service
 	if min(c.size, p.size) > requestBytes/2 && service < distance {
@@ -157,7 +157,7 @@ func (p *pipeline) expect(c *chunk) time.Duration {
 // measure notes the time of a chunk that was answered.
 func (p *pipeline) measure(c *chunk, started time.Time) {
 	if c.header.count > 0 {
-		p.size, p.service = c.size, c.answered.Sub(started)-p.session.distance.get()
+		p.size, p.service = c.size, c.answered.Sub(started)-p.session.distance.Get()
 	}
 }
 

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -229,8 +230,8 @@ func TestReplacedAppendIsNotSent(t *testing.T) {
 		g, s := d.nodes[1].group(0), d.nodes[1].peer(3).current()
 		last, term := uint64(g.plog.LastIndex()), g.raft.CurrentTerm()
 		d.holdAppends(func(NodeID, appendHeader) bool { return true })
-		for range leastWindow() {
-			s.window.acquire(0)
+		for range max(runtime.GOMAXPROCS(0)/2, 1) { // the least window
+			s.window.Acquire(0)
 		}
 		d.small()
 		time.Sleep(2 * leastGap)

@@ -2,9 +2,12 @@ package raft
 
 import (
 	"maps"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"balsa/raft/internal/directory"
+	"balsa/raft/internal/termstore"
 )
 
 // If the log was compacted, a returning replica with old entries must start again with nothing,
@@ -103,7 +106,7 @@ func TestNextStep(t *testing.T) {
 
 // A joining replica can record no vote, neither for others nor for itself.
 func TestJoiningReplicaRecordsNoVote(t *testing.T) {
-	db, err := openStableDB(t.TempDir()+"/"+StableFile, false, nil)
+	db, err := termstore.Open(t.TempDir()+"/"+StableFile, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +115,7 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 	if err := resetToJoiners(db, []GroupID{id, {Partition: 4}}); err != nil {
 		t.Fatal(err)
 	}
-	stable := db.group(id.key())
+	stable := db.Group(id.key())
 	g := &Group{id: id}
 	j := &g.joiner
 	if err := j.load(stable); err != nil || !j.joining.Load() || j.incarnation == 0 {
@@ -131,13 +134,13 @@ func TestJoiningReplicaRecordsNoVote(t *testing.T) {
 	if err := g.admit(j.incarnation+2, admission{index: 1}); err == nil {
 		t.Error("took the admission of another incarnation")
 	}
-	if ids := db.groups(); len(ids) != 2 || ids[0] != id.key() {
+	if ids := db.Groups(); len(ids) != 2 || ids[0] != id.key() {
 		t.Errorf("groups %v", ids)
 	}
-	if err := stable.unset(joiningKey); err != nil {
+	if err := stable.Unset(joiningKey); err != nil {
 		t.Fatal(err)
 	}
-	if again := db.group(id.key()); again.has(joiningKey) || !again.has(currentTerm) {
+	if again := db.Group(id.key()); again.Has(joiningKey) || !again.Has(currentTerm) {
 		t.Error("want the term without the mark")
 	}
 }
@@ -177,5 +180,21 @@ func TestReassignmentKeepsTheLastIntactReplica(t *testing.T) {
 	o.replicas = map[NodeID]replicaView{1: {report{condition: full}, true}, 2: {report{condition: unreadable}, true}}
 	if got := nextStep(o); got.kind != stepWait {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestMalformedJoiningMarkIsDescribed(t *testing.T) {
+	db, err := termstore.Open(filepath.Join(t.TempDir(), "stable.db"), false, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	s := db.Group(GroupID{}.key())
+	if err := s.Set(joiningKey, []byte("short")); err != nil {
+		t.Fatal(err)
+	}
+	var j joiner
+	if err := j.load(s); err == nil || strings.Contains(err.Error(), "%!") || !strings.Contains(err.Error(), "5 bytes") {
+		t.Errorf("err = %v, want one that tells the length", err)
 	}
 }

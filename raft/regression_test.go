@@ -111,7 +111,7 @@ func TestTermNeverFalls(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer plog.Close()
-	inner := host.stable.group(c.id.key())
+	inner := host.stable.Group(c.id.key())
 	term, err := inner.GetUint64([]byte("CurrentTerm"))
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"balsa/log"
+	"balsa/raft/internal/metastore"
+	"balsa/raft/internal/termstore"
 )
 
 // Seed turns a log that was filled from a backup into the replica of a new group. All its entries
@@ -26,13 +28,13 @@ func Seed(plog *log.Log, voters []NodeID, state []byte) error {
 
 // SeedTerms creates the term store in a data directory, with the last epochs of its seeded logs.
 func SeedTerms(dir string, epochs map[GroupID]log.Epoch) error {
-	terms, err := openStableDB(filepath.Join(dir, StableFile), false, nil)
+	terms, err := termstore.Open(filepath.Join(dir, StableFile), false, nil)
 	if err != nil {
 		return err
 	}
 	var writes errgroup.Group // concurrent changes share a transaction
 	for id, epoch := range epochs {
-		writes.Go(func() error { return terms.group(id.key()).SetUint64(currentTerm, uint64(epoch)) })
+		writes.Go(func() error { return terms.Group(id.key()).SetUint64(currentTerm, uint64(epoch)) })
 	}
 	return errors.Join(writes.Wait(), terms.Close())
 }
@@ -41,5 +43,5 @@ func SeedTerms(dir string, epochs map[GroupID]log.Epoch) error {
 // dir is that of OpenMetadata. The next entry follows index. Each of the members needs the same
 // state.
 func SeedMetadata(dir string, members []NodeID, index log.Index, state []byte) error {
-	return seedMetadata(dir, metadataConfiguration(members), uint64(index), state)
+	return metastore.Seed(dir, metadataConfiguration(members), uint64(index), state)
 }

@@ -97,7 +97,7 @@ func (t *groupTransport) send(s *session, n NodeID, c *chunk) error {
 		return err
 	}
 	if hadThem := c.answer.LastLog >= c.header.lastIndex(); !hadThem && t.plog.FlushesEveryAppend() {
-		s.window.shortest.observe(c.sent, c.answered)
+		s.window.Shortest.Observe(c.sent, c.answered)
 	}
 	t.host.deferral.observe(n, c.records.Bytes, c.sent, c.answered)
 	t.checkSpare(n, c.header.prevIndex+1, c.deferred)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"balsa/log"
+	"balsa/raft/internal/termstore"
 )
 
 // An operator may put back an older copy of one replica's files, which leaves the stamp of their folder as
@@ -34,9 +35,9 @@ func (g *Group) noteStop(voters int) error {
 }
 
 // outdateIfOlder marks a replica as outdated if its log lacks the entry of its last stop.
-func outdateIfOlder(stable *stableStore, plog *log.Log) error {
+func outdateIfOlder(stable *termstore.Group, plog *log.Log) error {
 	mark, _ := stable.Get(stopKey)
-	if len(mark) != markBytes || stable.has(outdatedKey) {
+	if len(mark) != markBytes || stable.Has(outdatedKey) {
 		return nil
 	}
 	if trimmed := log.Index(binary.BigEndian.Uint64(mark)) < plog.FirstIndex(); trimmed || hasEntry(plog, mark) {
@@ -57,10 +58,10 @@ func (m *Metadata) checkStop(last uint64) error {
 		return nil
 	case last < stopped:
 		m.logger.Warn("the metadata is an older copy, so this node has no vote on it until it has caught up",
-			"file", m.store.path(), "last index", last, "index at the last stop", stopped)
+			"file", m.store.Path(), "last index", last, "index at the last stop", stopped)
 		if err := m.joiner.begin(); err != nil {
 			return err
 		}
 	}
-	return m.joiner.stable.unset(stopKey)
+	return m.joiner.stable.Unset(stopKey)
 }

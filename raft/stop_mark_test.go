@@ -7,14 +7,16 @@ import (
 
 	"balsa/log"
 	"balsa/log/vfs"
+	"balsa/raft/internal/filetest"
+	"balsa/raft/internal/termstore"
 )
 
 // forgetStop makes the term store of a stopped node that of a crash.
 func (n *testNode) forgetStop() {
-	db, err := openStableDB(filepath.Join(n.dir, StableFile), false, nil)
+	db, err := termstore.Open(filepath.Join(n.dir, StableFile), false, nil)
 	noError(n.c.t, err)
-	stable := db.group(n.c.id.key())
-	noError(n.c.t, stable.unset(stopKey), db.Close())
+	stable := db.Group(n.c.id.key())
+	noError(n.c.t, stable.Unset(stopKey), db.Close())
 }
 
 func TestOlderCopyOfOneLogIsRefused(t *testing.T) {
@@ -47,10 +49,10 @@ func TestOlderMetadataFileDoesNotVote(t *testing.T) {
 	withRosterCluster(t, 3, func(t *testing.T, c *rosterCluster) {
 		c.commitMetadata("first")
 		n := c.nodes[0]
-		older := contentOf(t, n.metadataFile())
+		older := filetest.Content(t, n.metadataFile())
 		c.commitMetadata("payload")
 		c.down(n)
-		overwrite(t, n.metadataFile(), older)
+		filetest.Overwrite(t, n.metadataFile(), older)
 		c.up(n)
 		m := c.metadata[n]
 		if s := m.Standing(); !s.Joining || s.LastIndex == 0 { // a recovery may need the entries

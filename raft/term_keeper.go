@@ -10,6 +10,13 @@ import (
 
 	"balsa/internal/timers"
 	"balsa/log"
+	"balsa/raft/internal/library"
+)
+
+var (
+	currentTerm  = []byte(library.CurrentTermKey)
+	lastVoteTerm = []byte(library.LastVoteTermKey)
+	lastVoteCand = []byte(library.LastVoteCandidateKey)
 )
 
 // termRetry is the pause between two attempts to store a term.
@@ -29,7 +36,7 @@ type termKeeper struct {
 // would cost each new replica two fsyncs.
 func (k termKeeper) term() (uint64, error) {
 	term, err := k.GetUint64(currentTerm)
-	if err != nil && err.Error() != errNotFound.Error() {
+	if err != nil && err.Error() != library.ErrNotFound.Error() {
 		return 0, fmt.Errorf("read the term: %w", err)
 	}
 	return term, nil

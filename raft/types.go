@@ -14,6 +14,7 @@ import (
 	"balsa/log"
 	"balsa/log/batch"
 	"balsa/raft/internal/link"
+	"balsa/raft/internal/termstore"
 )
 
 // NodeID is a broker's id, Kafka's node.id.
@@ -51,7 +52,7 @@ func (g GroupID) appendTo(b []byte) []byte {
 }
 
 // key returns the id in the term store.
-func (g GroupID) key() stableID { return stableID(g.appendTo(nil)) }
+func (g GroupID) key() termstore.ID { return termstore.ID(g.appendTo(nil)) }
 
 // parseGroupID reads the id at the beginning of b, which has at least groupIDLen bytes.
 func parseGroupID(b []byte) (g GroupID) {

@@ -32,7 +32,7 @@ var only = []struct {
 }{
 	{
 		"github.com/hashicorp/raft",
-		[]string{"raft", "raft/internal/library"},
+		[]string{"raft", "raft/internal/library", "raft/internal/metastore"},
 		"the library is an implementation detail of package raft",
 	},
 	{
@@ -233,7 +233,7 @@ func withoutParts(pkg string) string {
 func TestStandardLogIsBanned(t *testing.T) {
 	for _, s := range load(t) {
 		for _, imported := range s.imports() {
-			if imported == "log" && s.path != "raft/hclog.go" {
+			if imported == "log" && s.path != "raft/internal/library/hclog.go" {
 				t.Errorf("%s imports the standard log: use log/slog", s.path)
 			}
 		}

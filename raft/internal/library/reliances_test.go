@@ -299,7 +299,7 @@ func TestVoteChecksTheIDAndRecordsTheAddress(t *testing.T) {
 	})
 }
 
-// termKeeper, storeVote, stableStore.Set
+// termKeeper, storeVote, termstore.Group.Set
 func TestTermAndVoteHaveTheirKeysAndOrder(t *testing.T) {
 	withBare(t, func(t *testing.T, b *bare) {
 		b.must(errors.Join(b.store.SetUint64([]byte(CurrentTermKey), 5), b.store.SetUint64([]byte(LastVoteTermKey), 5),
@@ -315,7 +315,7 @@ func TestTermAndVoteHaveTheirKeysAndOrder(t *testing.T) {
 	})
 }
 
-// stableStore.Get
+// termstore.Group.Get
 func TestMissingKeyIsKnownByItsText(t *testing.T) {
 	withBare(t, func(t *testing.T, b *bare) {
 		if b.start(); !b.grants(from("2"), 2) {

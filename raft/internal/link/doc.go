@@ -1,7 +1,8 @@
 // Package link connects nodes. It knows frames and connections, but not the meaning of a request.
 //
 // An Endpoint greets the nodes that its own node has dialled, and serves those that call it. Both ends
-// begin with a Hello. A Conn then sends requests, and an Inbound passes them to a Handler.
+// begin with a Hello. A Conn then sends requests, and an Inbound passes them to a Handler. A Window
+// limits the large requests in flight to one node.
 //
 // The package promises:
 //

@@ -1,4 +1,4 @@
-package raft
+package termstore
 
 import (
 	"bytes"
@@ -11,30 +11,27 @@ import (
 	"balsa/raft/internal/library"
 )
 
-var errNotFound = library.ErrNotFound
-
 var (
-	currentTerm  = []byte(library.CurrentTermKey)
 	lastVoteTerm = []byte(library.LastVoteTermKey)
 	lastVoteCand = []byte(library.LastVoteCandidateKey)
 )
 
-// stableID is the encoded id of a group. Its keys begin with it.
-type stableID [20]byte
+// ID is the encoded id of a group. Its keys begin with it.
+type ID [20]byte
 
-// stableBatch is the changes of one transaction.
-type stableBatch struct {
-	changes []func(*stableTx)
+// writeBatch is the changes of one transaction.
+type writeBatch struct {
+	changes []func(*Tx)
 	done    chan struct{}
 	err     error // set before done is closed
 }
 
-// change makes a change durable. All changes that arrive during one transaction share the next.
+// Change makes a change durable. All changes that arrive during one transaction share the next.
 // bbolt's Batch closes a batch after a fixed time instead, so a slower disk would get more fsyncs.
-func (d *stableDB) change(f func(*stableTx)) error {
+func (d *DB) Change(f func(*Tx)) error {
 	d.mu.Lock()
 	if d.next == nil {
-		d.next = &stableBatch{done: make(chan struct{})}
+		d.next = &writeBatch{done: make(chan struct{})}
 	}
 	batch := d.next
 	batch.changes = append(batch.changes, f)
@@ -48,7 +45,7 @@ func (d *stableDB) change(f func(*stableTx)) error {
 }
 
 // commit writes transactions until no change waits.
-func (d *stableDB) commit() {
+func (d *DB) commit() {
 	for {
 		runtime.Gosched() // on a busy node, runnable goroutines add their changes first
 		d.mu.Lock()
@@ -63,22 +60,22 @@ func (d *stableDB) commit() {
 	}
 }
 
-// group returns the store of one group.
-func (d *stableDB) group(id stableID) *stableStore { return &stableStore{db: d, prefix: id[:]} }
+// Group returns the store of one group.
+func (d *DB) Group(id ID) *Group { return &Group{db: d, prefix: id[:]} }
 
-// groups returns all groups that have a key.
-func (d *stableDB) groups() (ids []stableID) {
+// Groups returns all groups that have a key.
+func (d *DB) Groups() (ids []ID) {
 	d.content.Load().each(groupsBucket, nil, func(key, _ []byte) {
-		if id := stableID(key); len(ids) == 0 || ids[len(ids)-1] != id {
+		if id := ID(key); len(ids) == 0 || ids[len(ids)-1] != id {
 			ids = append(ids, id)
 		}
 	})
 	return ids
 }
 
-// stableStore is one group's hraft.StableStore. It reads from memory.
-type stableStore struct {
-	db     *stableDB
+// Group is one group's hraft.StableStore. It reads from memory.
+type Group struct {
+	db     *DB
 	prefix []byte
 
 	mu sync.Mutex // guards voteTerm
@@ -87,20 +84,21 @@ type stableStore struct {
 	voteTerm []byte
 }
 
-// used reports whether the group has any key, so it took part in something on this node.
-func (s *stableStore) used() (used bool) {
+// Used reports whether the group has any key, so it took part in something on this node.
+func (s *Group) Used() (used bool) {
 	s.db.content.Load().each(groupsBucket, s.prefix, func(_, _ []byte) { used = true })
 	return used
 }
 
-func (s *stableStore) has(key []byte) bool {
+// Has reports whether a key has a value.
+func (s *Group) Has(key []byte) bool {
 	_, err := s.Get(key)
 	return err == nil
 }
 
-// unset deletes a key durably.
-func (s *stableStore) unset(key []byte) error {
-	err := s.db.change(func(tx *stableTx) { tx.delete(groupsBucket, slices.Concat(s.prefix, key)) })
+// Unset deletes a key durably.
+func (s *Group) Unset(key []byte) error {
+	err := s.db.Change(func(tx *Tx) { tx.delete(groupsBucket, slices.Concat(s.prefix, key)) })
 	if err != nil {
 		return fmt.Errorf("write term or vote: %w", err)
 	}
@@ -108,16 +106,16 @@ func (s *stableStore) unset(key []byte) error {
 }
 
 // Get returns the value of key, or an error with the text "not found".
-func (s *stableStore) Get(key []byte) ([]byte, error) {
+func (s *Group) Get(key []byte) ([]byte, error) {
 	v, ok := s.db.content.Load().get(groupsBucket, slices.Concat(s.prefix, key))
 	if !ok {
-		return nil, errNotFound
+		return nil, library.ErrNotFound
 	}
 	return v, nil
 }
 
 // Set stores a value durably.
-func (s *stableStore) Set(key, value []byte) error {
+func (s *Group) Set(key, value []byte) error {
 	writes := map[string][]byte{string(key): bytes.Clone(value)}
 	s.mu.Lock()
 	if bytes.Equal(key, lastVoteCand) && s.voteTerm != nil {
@@ -129,7 +127,7 @@ func (s *stableStore) Set(key, value []byte) error {
 }
 
 // SetUint64 stores a number durably. Only LastVoteTerm is not durable before the candidate is set.
-func (s *stableStore) SetUint64(key []byte, v uint64) error {
+func (s *Group) SetUint64(key []byte, v uint64) error {
 	value := binary.BigEndian.AppendUint64(nil, v)
 	if bytes.Equal(key, lastVoteTerm) {
 		s.mu.Lock()
@@ -141,7 +139,7 @@ func (s *stableStore) SetUint64(key []byte, v uint64) error {
 }
 
 // GetUint64 returns the number stored under key, or 0 and an error with the text "not found".
-func (s *stableStore) GetUint64(key []byte) (uint64, error) {
+func (s *Group) GetUint64(key []byte) (uint64, error) {
 	v, err := s.Get(key)
 	if err != nil {
 		return 0, err
@@ -152,8 +150,8 @@ func (s *stableStore) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(v), nil
 }
 
-func (s *stableStore) write(writes map[string][]byte) error {
-	err := s.db.change(func(tx *stableTx) {
+func (s *Group) write(writes map[string][]byte) error {
+	err := s.db.Change(func(tx *Tx) {
 		for k, v := range writes {
 			tx.put(groupsBucket, append(bytes.Clone(s.prefix), k...), v)
 		}

@@ -1,4 +1,4 @@
-package raft
+package metastore
 
 import (
 	"bytes"
@@ -16,19 +16,29 @@ import (
 	"go.etcd.io/bbolt"
 
 	"balsa/raft/internal/boltfile"
+	"balsa/raft/internal/library"
 )
 
-// metadataStore is the library's LogStore, StableStore and SnapshotStore in the metadata group.
+// File is the name of the log in the directory.
+const File = "raft.db"
+
+var (
+	currentTerm  = []byte(library.CurrentTermKey)
+	lastVoteTerm = []byte(library.LastVoteTermKey)
+	lastVoteCand = []byte(library.LastVoteCandidateKey)
+)
+
+// Store is the library's LogStore, StableStore and SnapshotStore in the metadata group.
 //
 // It verifies its files once, and then reads only from memory: the library panics if a read fails, and would
 // send a damaged entry on. So damage to the files of a running replica costs nothing, because they are written
-// anew. The trimmer bounds the memory.
+// anew. The caller bounds the memory.
 //
 // If the files are damaged at the start, the replica joins its group with an empty store, and writes nothing.
-// The files stay as they are until a leader has admitted it, see persist.
-type metadataStore struct {
+// The files stay as they are until a leader has admitted it, see Persist.
+type Store struct {
 	dir    string
-	check  metadataCheck
+	check  checker
 	logger *slog.Logger
 
 	io     sync.Mutex // serialises the changes, and guards file and closed
@@ -36,20 +46,20 @@ type metadataStore struct {
 	closed bool
 
 	mu sync.Mutex // guards the fields below; changes hold io too
-	metadataContent
+	content
 	// overtaken was created after snapshot, but is older. The library opens it if it came from a leader.
 	overtaken      *storedSnapshot
 	rebuilding     error // the damage for which the content is only in memory
 	snapshotDamage error // see scrubSnapshots
 }
 
-// newMetadataStore returns an empty store for a directory, and touches no file. verify returns an error if
-// the payload of an entry, or a snapshot, is damaged. Call read, and then load, bootstrap or beginRebuild.
-func newMetadataStore(dir string, verify func([]byte) error, logger *slog.Logger) *metadataStore {
-	check := metadataCheck{verify}
-	s := &metadataStore{dir: dir, check: check, logger: logger}
+// New returns an empty store for a directory, and touches no file. verify returns an error if
+// the payload of an entry, or a snapshot, is damaged. Call Read, and then Load, Bootstrap or BeginRebuild.
+func New(dir string, verify func([]byte) error, logger *slog.Logger) *Store {
+	check := checker{verify}
+	s := &Store{dir: dir, check: check, logger: logger}
 	s.values = map[string][]byte{}
-	s.file.Path, s.file.Logger, s.file.Fill = filepath.Join(dir, MetadataFile), logger, s.fill
+	s.file.Path, s.file.Logger, s.file.Fill = filepath.Join(dir, File), logger, s.fill
 	s.file.OpenDB = func(path string, options *bbolt.Options) (*raftboltdb.BoltStore, error) {
 		return raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options})
 	}
@@ -57,23 +67,23 @@ func newMetadataStore(dir string, verify func([]byte) error, logger *slog.Logger
 	return s
 }
 
-// path returns that of the log's file.
-func (s *metadataStore) path() string { return s.file.Path }
+// Path returns that of the log's file.
+func (s *Store) Path() string { return s.file.Path }
 
-// bootstrap founds a group. It is hraft.BootstrapCluster in one step, so a crash leaves all of it or nothing.
-func (s *metadataStore) bootstrap(members hraft.Configuration) error {
+// Bootstrap founds a group. It is hraft.BootstrapCluster in one step, so a crash leaves all of it or nothing.
+func (s *Store) Bootstrap(members hraft.Configuration) error {
 	first := &hraft.Log{Index: 1, Term: 1, Type: hraft.LogConfiguration, Data: hraft.EncodeConfiguration(members)}
 	s.entries = []*hraft.Log{sealEntry(first)}
 	s.values[string(currentTerm)] = binary.BigEndian.AppendUint64(nil, 1)
 	return s.file.Replace(false)
 }
 
-// beginRebuild keeps the content only in memory until persist, because the files have this damage.
-func (s *metadataStore) beginRebuild(damage error) { s.rebuilding = damage }
+// BeginRebuild keeps the content only in memory until Persist, because the files have this damage.
+func (s *Store) BeginRebuild(damage error) { s.rebuilding = damage }
 
-// load opens the files that read has verified.
-func (s *metadataStore) load(stored *storedMetadata) error {
-	s.metadataContent = stored.metadataContent
+// Load opens the files that Read has verified.
+func (s *Store) Load(stored *Stored) error {
+	s.content = stored.content
 	switch {
 	case stored.empty:
 		return s.file.Replace(false)
@@ -86,9 +96,9 @@ func (s *metadataStore) load(stored *storedMetadata) error {
 	return s.file.Open()
 }
 
-func (s *metadataStore) fill(db *raftboltdb.BoltStore) error {
+func (s *Store) fill(db *raftboltdb.BoltStore) error {
 	for key, value := range s.values {
-		if err := db.Set([]byte(key), sealValue([]byte(key), value)); err != nil {
+		if err := db.Set([]byte(key), boltfile.Seal([]byte(key), value)); err != nil {
 			return err
 		}
 	}
@@ -99,14 +109,14 @@ func (s *metadataStore) fill(db *raftboltdb.BoltStore) error {
 }
 
 // Rebuilding returns the damage for which the content is only in memory, or nil.
-func (s *metadataStore) Rebuilding() error {
+func (s *Store) Rebuilding() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.rebuilding
 }
 
-// dataBytes returns the size of the data in all entries.
-func (s *metadataStore) dataBytes() (n int64) {
+// DataBytes returns the size of the data in all entries.
+func (s *Store) DataBytes() (n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.entries {
@@ -115,9 +125,9 @@ func (s *metadataStore) dataBytes() (n int64) {
 	return n
 }
 
-// persist replaces the damaged files by the content. A crash may leave a mixture of both, so mark is called
-// first. It must mark the replica as a joiner, durably. The error is fs.ErrClosed after close.
-func (s *metadataStore) persist(mark func() error) error {
+// Persist replaces the damaged files by the content. A crash may leave a mixture of both, so mark is called
+// first. It must mark the replica as a joiner, durably. The error is fs.ErrClosed after Close.
+func (s *Store) Persist(mark func() error) error {
 	s.io.Lock()
 	defer s.io.Unlock()
 	if s.rebuilding == nil {
@@ -151,18 +161,18 @@ func (s *metadataStore) persist(mark func() error) error {
 	return nil
 }
 
-// scrub verifies the files, and writes damaged ones anew. It returns the number of bytes that it has read.
-func (s *metadataStore) scrub() int64 {
+// Scrub verifies the files, and writes damaged ones anew. It returns the number of bytes that it has read.
+func (s *Store) Scrub() int64 {
 	s.io.Lock()
 	defer s.io.Unlock()
 	if s.rebuilding != nil {
 		return 0
 	}
-	inLog, _ := s.file.Scrub() // the file logs the error, and damage returns it
+	inLog, _ := s.file.Scrub() // the file logs the error, and Damage returns it
 	return inLog + s.noteSnapshots()
 }
 
-func (s *metadataStore) noteSnapshots() int64 {
+func (s *Store) noteSnapshots() int64 {
 	n, err := s.scrubSnapshots()
 	if err != nil && s.snapshotDamage == nil {
 		s.logger.Error("a file is damaged; repair the disk before this node stops", "err", err)
@@ -173,18 +183,18 @@ func (s *metadataStore) noteSnapshots() int64 {
 	return n
 }
 
-// damage returns an error while the files are known to be damaged.
-func (s *metadataStore) damage() error {
+// Damage returns an error while the files are known to be damaged.
+func (s *Store) Damage() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return errors.Join(s.rebuilding, s.snapshotDamage, s.file.Damage())
 }
 
-// abandon closes a store whose replica could not start. Unlike close, it repairs no snapshot.
-func (s *metadataStore) abandon() error { return s.file.Close() }
+// Abandon closes a store whose replica could not start. Unlike Close, it repairs no snapshot.
+func (s *Store) Abandon() error { return s.file.Close() }
 
-// close verifies the files once more, and closes them.
-func (s *metadataStore) close() error {
+// Close verifies the files once more, and closes them.
+func (s *Store) Close() error {
 	s.io.Lock()
 	defer s.io.Unlock()
 	if s.rebuilding == nil && !s.closed {
@@ -195,7 +205,7 @@ func (s *metadataStore) close() error {
 }
 
 // change writes to the file, and then calls apply, which changes the memory. keys is as in boltfile.File.Write.
-func (s *metadataStore) change(keys [][]byte, write func(*raftboltdb.BoltStore) error, apply func()) error {
+func (s *Store) change(keys [][]byte, write func(*raftboltdb.BoltStore) error, apply func()) error {
 	s.io.Lock()
 	defer s.io.Unlock()
 	if s.rebuilding == nil {
@@ -210,7 +220,7 @@ func (s *metadataStore) change(keys [][]byte, write func(*raftboltdb.BoltStore) 
 }
 
 // FirstIndex implements hraft.LogStore.
-func (s *metadataStore) FirstIndex() (uint64, error) {
+func (s *Store) FirstIndex() (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.entries) == 0 {
@@ -220,7 +230,7 @@ func (s *metadataStore) FirstIndex() (uint64, error) {
 }
 
 // LastIndex implements hraft.LogStore.
-func (s *metadataStore) LastIndex() (uint64, error) {
+func (s *Store) LastIndex() (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.entries) == 0 {
@@ -230,7 +240,7 @@ func (s *metadataStore) LastIndex() (uint64, error) {
 }
 
 // GetLog implements hraft.LogStore.
-func (s *metadataStore) GetLog(index uint64, l *hraft.Log) error {
+func (s *Store) GetLog(index uint64, l *hraft.Log) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i, found := s.find(index)
@@ -242,10 +252,10 @@ func (s *metadataStore) GetLog(index uint64, l *hraft.Log) error {
 }
 
 // StoreLog implements hraft.LogStore.
-func (s *metadataStore) StoreLog(l *hraft.Log) error { return s.StoreLogs([]*hraft.Log{l}) }
+func (s *Store) StoreLog(l *hraft.Log) error { return s.StoreLogs([]*hraft.Log{l}) }
 
 // StoreLogs implements hraft.LogStore.
-func (s *metadataStore) StoreLogs(logs []*hraft.Log) error {
+func (s *Store) StoreLogs(logs []*hraft.Log) error {
 	sealed, keys := make([]*hraft.Log, len(logs)), make([][]byte, len(logs))
 	for i, l := range logs {
 		sealed[i], keys[i] = sealEntry(l), binary.BigEndian.AppendUint64(nil, l.Index)
@@ -262,31 +272,31 @@ func (s *metadataStore) StoreLogs(logs []*hraft.Log) error {
 }
 
 // DeleteRange implements hraft.LogStore.
-func (s *metadataStore) DeleteRange(first, last uint64) error {
+func (s *Store) DeleteRange(first, last uint64) error {
 	return s.change(nil, func(db *raftboltdb.BoltStore) error { return db.DeleteRange(first, last) }, func() {
 		s.entries = slices.DeleteFunc(s.entries, func(l *hraft.Log) bool { return first <= l.Index && l.Index <= last })
 	})
 }
 
 // Get implements hraft.StableStore.
-func (s *metadataStore) Get(key []byte) ([]byte, error) {
+func (s *Store) Get(key []byte) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	value, ok := s.values[string(key)]
 	if !ok {
-		return nil, errNotFound
+		return nil, library.ErrNotFound
 	}
 	return value, nil
 }
 
 // Set implements hraft.StableStore.
-func (s *metadataStore) Set(key, value []byte) error {
-	write := func(db *raftboltdb.BoltStore) error { return db.Set(key, sealValue(key, value)) }
+func (s *Store) Set(key, value []byte) error {
+	write := func(db *raftboltdb.BoltStore) error { return db.Set(key, boltfile.Seal(key, value)) }
 	return s.change([][]byte{key}, write, func() { s.values[string(key)] = bytes.Clone(value) })
 }
 
 // GetUint64 implements hraft.StableStore.
-func (s *metadataStore) GetUint64(key []byte) (uint64, error) {
+func (s *Store) GetUint64(key []byte) (uint64, error) {
 	value, err := s.Get(key)
 	if err != nil {
 		return 0, err
@@ -295,6 +305,6 @@ func (s *metadataStore) GetUint64(key []byte) (uint64, error) {
 }
 
 // SetUint64 implements hraft.StableStore.
-func (s *metadataStore) SetUint64(key []byte, value uint64) error {
+func (s *Store) SetUint64(key []byte, value uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }

@@ -1,4 +1,4 @@
-package raft
+package metastore
 
 import (
 	"bytes"
@@ -21,8 +21,8 @@ const (
 	valuesBucket = "conf"
 )
 
-// metadataContent is all that a replica of the metadata stores. Its entries and byte slices are immutable.
-type metadataContent struct {
+// content is all that a replica of the metadata stores. Its entries and byte slices are immutable.
+type content struct {
 	// entries are sealed, and in order. The library leaves a gap where it has installed a snapshot.
 	entries  []*hraft.Log
 	values   map[string][]byte // the term and the vote
@@ -30,14 +30,14 @@ type metadataContent struct {
 }
 
 // find returns the position of the first entry with at least the given index.
-func (c *metadataContent) find(index uint64) (position int, found bool) {
+func (c *content) find(index uint64) (position int, found bool) {
 	return slices.BinarySearchFunc(c.entries, index, func(l *hraft.Log, index uint64) int {
 		return cmp.Compare(l.Index, index)
 	})
 }
 
 // completeFrom returns the first entry from which the log has no gap, or 0 if it has no entries.
-func (c *metadataContent) completeFrom() uint64 {
+func (c *content) completeFrom() uint64 {
 	for i, entry := range slices.Backward(c.entries) {
 		if i == 0 || c.entries[i-1].Index+1 != entry.Index {
 			return entry.Index
@@ -46,9 +46,9 @@ func (c *metadataContent) completeFrom() uint64 {
 	return 0
 }
 
-// logReader verifies MetadataFile while it is read.
+// logReader verifies File while it is read.
 type logReader struct {
-	check    metadataCheck
+	check    checker
 	each     func(*hraft.Log) // gets the entries that are intact
 	values   map[string][]byte
 	last     hraft.Log // the last intact entry
@@ -62,7 +62,7 @@ func (r *logReader) visit(bucket string, key, value []byte) error {
 	switch bucket {
 	case logsBucket:
 		err := r.entry(key, value)
-		if errors.Is(err, errLaterRelease) {
+		if errors.Is(err, ErrLaterRelease) {
 			return err
 		}
 		if err != nil {
@@ -93,7 +93,7 @@ func (r *logReader) entry(key, value []byte) error {
 }
 
 func (r *logReader) value(key, stored []byte) error {
-	value, sealed := unsealValue(key, stored)
+	value, sealed := boltfile.Unseal(key, stored)
 	if !sealed {
 		isNumber := len(stored) == 8 && (bytes.Equal(key, currentTerm) || bytes.Equal(key, lastVoteTerm))
 		isVote := bytes.Equal(key, lastVoteCand) && isNode(string(stored))
@@ -116,19 +116,19 @@ func (r *logReader) checkTerm(hasSnapshot bool) error {
 	return nil
 }
 
-// storedMetadata is the verified content of the files.
-type storedMetadata struct {
-	metadataContent
-	empty    bool  // MetadataFile is missing, or has no bytes
-	unsealed bool  // an earlier release has written to MetadataFile
-	flaw     error // damage of MetadataFile that has destroyed nothing that the replica needs
+// Stored is the verified content of the files.
+type Stored struct {
+	content
+	empty    bool  // File is missing, or has no bytes
+	unsealed bool  // an earlier release has written to File
+	flaw     error // Damage of File that has destroyed nothing that the replica needs
 }
 
-// isBlank reports whether there are neither entries nor a snapshot.
-func (s *storedMetadata) isBlank() bool { return len(s.entries) == 0 && s.snapshot == nil }
+// IsBlank reports whether there are neither entries nor a snapshot.
+func (s *Stored) IsBlank() bool { return len(s.entries) == 0 && s.snapshot == nil }
 
-// last returns the last index of the entries and the snapshot, or 0.
-func (s *storedMetadata) last() (index uint64) {
+// Last returns the last index of the entries and the snapshot, or 0.
+func (s *Stored) Last() (index uint64) {
 	if s.snapshot != nil {
 		index = s.snapshot.Index
 	}
@@ -138,29 +138,29 @@ func (s *storedMetadata) last() (index uint64) {
 	return index
 }
 
-// describeBlank returns the boltfile.ErrDamaged for blank files of a replica that has had content.
-func (s *metadataStore) describeBlank(stored *storedMetadata) error {
+// DescribeBlank returns the boltfile.ErrDamaged for blank files of a replica that has had content.
+func (s *Store) DescribeBlank(stored *Stored) error {
 	if stored.empty {
 		return describeFile(s.file.Path, boltfile.ErrEmpty)
 	}
 	return describeFile(s.dir, boltfile.Damagef("it has neither entries nor a snapshot"))
 }
 
-// read reads and verifies the files. It changes nothing. It returns boltfile.ErrDamaged if the replica may
+// Read reads and verifies the files. It changes nothing. It returns boltfile.ErrDamaged if the replica may
 // have forgotten its term, its vote or an entry.
 //
 // It also fails if the files are of another cluster than own, unless that is "". clusterOf returns the id that
 // a snapshot or the payload of an entry gives the cluster, or "".
-func (s *metadataStore) read(own string, clusterOf func(b []byte, isSnapshot bool) string) (*storedMetadata, error) {
-	stored, err := readMetadata(s.dir, s.check)
+func (s *Store) Read(own string, clusterOf func(b []byte, isSnapshot bool) string) (*Stored, error) {
+	stored, err := readFiles(s.dir, s.check)
 	if err != nil {
 		return nil, err
 	}
 	return stored, stored.checkOwn(s.dir, own, clusterOf)
 }
 
-func readMetadata(dir string, check metadataCheck) (*storedMetadata, error) {
-	path, s := filepath.Join(dir, MetadataFile), &storedMetadata{}
+func readFiles(dir string, check checker) (*Stored, error) {
+	path, s := filepath.Join(dir, File), &Stored{}
 	s.values = map[string][]byte{}
 	snapshots, err := readSnapshots(dir, check)
 	if err != nil {
@@ -211,8 +211,8 @@ func describeFile(path string, err error) error {
 	return fmt.Errorf("read %s: %w", path, err)
 }
 
-// compare returns boltfile.ErrDamaged unless MetadataFile has this content.
-func (c *metadataContent) compare(check metadataCheck, read func(boltfile.Visit) (boltfile.Info, error)) error {
+// compare returns boltfile.ErrDamaged unless File has this content.
+func (c *content) compare(check checker, read func(boltfile.Visit) (boltfile.Info, error)) error {
 	n, same := 0, true
 	r := logReader{check: check, values: map[string][]byte{}, each: func(l *hraft.Log) {
 		same = same && n < len(c.entries) && bytes.Equal(c.entries[n].Extensions, entrySum(l))

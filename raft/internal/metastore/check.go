@@ -1,4 +1,4 @@
-package raft
+package metastore
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 
+	"balsa/raft/internal/boltfile"
+
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	hraft "github.com/hashicorp/raft"
 )
@@ -17,19 +19,17 @@ import (
 // mind them. An entry has one in its Extensions, which those releases store and send on unread. A term or a
 // vote has one at the end of its value. Data without a checksum gets only a plausibility check.
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// metadataCheck verifies the data of the metadata group.
-type metadataCheck struct {
+// checker verifies the data of the metadata group.
+type checker struct {
 	payload func([]byte) error // MetadataMachine.Verify
 }
 
-// errLaterRelease marks intact data that this release cannot read.
-var errLaterRelease = errors.New("a later release of balsa has written it: start that release")
+// ErrLaterRelease marks intact data that this release cannot read.
+var ErrLaterRelease = errors.New("a later release of balsa has written it: start that release")
 
 func entrySum(l *hraft.Log) []byte {
 	header := append(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.Index), l.Term), byte(l.Type))
-	return binary.BigEndian.AppendUint32(nil, crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, l.Data))
+	return binary.BigEndian.AppendUint32(nil, boltfile.Sum(header, l.Data))
 }
 
 // sealEntry returns a copy of an entry with its checksum.
@@ -43,7 +43,7 @@ func isSealed(l *hraft.Log) bool { return len(l.Extensions) == crc32.Size }
 
 // entry returns an error if an entry is damaged. The library or the state machine would panic on most such
 // entries. before is the term of the previous entry, or 0.
-func (c metadataCheck) entry(l *hraft.Log, before uint64) (err error) {
+func (c checker) entry(l *hraft.Log, before uint64) (err error) {
 	switch {
 	case isSealed(l) && !bytes.Equal(l.Extensions, entrySum(l)):
 		err = errors.New("its checksum does not match")
@@ -55,7 +55,7 @@ func (c metadataCheck) entry(l *hraft.Log, before uint64) (err error) {
 		err = checkEncodedMembers(l.Data)
 	case (l.Type == hraft.LogNoop || l.Type == hraft.LogBarrier) && len(l.Data) == 0:
 	case isSealed(l):
-		err = errLaterRelease
+		err = ErrLaterRelease
 	default:
 		err = fmt.Errorf("it has type %d and %d bytes", l.Type, len(l.Data))
 	}
@@ -101,21 +101,8 @@ func checkMembers(members hraft.Configuration) error {
 	return nil
 }
 
-// sealValue returns a value with the checksum of it and its key at the end. raft-boltdb reads only the first
-// eight bytes of a number.
-func sealValue(key, value []byte) []byte {
-	sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
-	return binary.BigEndian.AppendUint32(bytes.Clone(value), sum)
-}
-
-// unsealValue is the inverse of sealValue.
-func unsealValue(key, sealed []byte) (value []byte, ok bool) {
-	value = sealed[:max(0, len(sealed)-crc32.Size)]
-	return value, bytes.Equal(sealValue(key, value), sealed)
-}
-
-// checkAppend returns an error if a leader's entries are damaged, or of a later release.
-func (s *metadataStore) checkAppend(req *hraft.AppendEntriesRequest) error {
+// CheckAppend returns an error if a leader's entries are damaged, or of a later release.
+func (s *Store) CheckAppend(req *hraft.AppendEntriesRequest) error {
 	for _, l := range req.Entries {
 		if l.Term > req.Term {
 			return fmt.Errorf("entry %d has a later term than its leader", l.Index)
@@ -130,8 +117,8 @@ func (s *metadataStore) checkAppend(req *hraft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkSnapshot is checkAppend for a snapshot.
-func (s *metadataStore) checkSnapshot(req *hraft.InstallSnapshotRequest, state []byte) error {
+// CheckSnapshot is CheckAppend for a snapshot.
+func (s *Store) CheckSnapshot(req *hraft.InstallSnapshotRequest, state []byte) error {
 	err := errors.Join(checkEncodedMembers(req.Configuration), s.check.payload(state))
 	if req.SnapshotVersion != hraft.SnapshotVersionMax || req.LastLogTerm > req.Term {
 		err = errors.New("its version or term is wrong")

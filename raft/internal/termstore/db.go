@@ -1,4 +1,4 @@
-package raft
+package termstore
 
 import (
 	"cmp"
@@ -15,33 +15,30 @@ import (
 	"balsa/raft/internal/directory"
 )
 
-// StableFile is the name of the file of terms and votes in HostConfig.Dir.
-const StableFile = "stable.db"
-
-// stableDB keeps the terms and votes of all groups of a node in one bbolt file. It verifies the file when
+// DB keeps the terms and votes of all groups of a node in one bbolt file. It verifies the file when
 // it opens it, and reads from memory afterwards. Writes of many groups share a transaction, so thousands of
 // simultaneous elections need tens of fsyncs.
-type stableDB struct {
-	content atomic.Pointer[stableContent] // a change is durable before it is visible
+type DB struct {
+	content atomic.Pointer[content] // a change is durable before it is visible
 	file    boltfile.File[*bbolt.DB]
 	io      chan struct{} // holds a token while file is used
 	// BeforeCommit, if set, runs before each transaction. Tests make it slow, or let it fail.
 	BeforeCommit atomic.Pointer[func(*bbolt.DB) error]
 
-	mu      sync.Mutex   // guards the fields below
-	next    *stableBatch // the changes that wait for the next transaction; nil if there are none
-	writing bool         // commit runs
+	mu      sync.Mutex  // guards the fields below
+	next    *writeBatch // the changes that wait for the next transaction; nil if there are none
+	writing bool        // commit runs
 }
 
-// openStableDB opens a term store. It creates it if the file is empty or missing, unless used is set. It
+// Open opens a term store. It creates it if the file is empty or missing, unless used is set. It
 // does not change a damaged file. logger may be nil.
-func openStableDB(path string, used bool, logger *slog.Logger) (*stableDB, error) {
-	d := &stableDB{io: make(chan struct{}, 1)}
+func Open(path string, used bool, logger *slog.Logger) (*DB, error) {
+	d := &DB{io: make(chan struct{}, 1)}
 	d.file.Path, d.file.Logger = path, cmp.Or(logger, slog.New(slog.DiscardHandler))
 	d.file.OpenDB, d.file.Fill, d.file.Compare = openBolt, d.fill, d.compare
 
-	var check stableCheck
-	tx, sealed := newStableContent().begin(), false
+	var check verifier
+	tx, sealed := newContent().begin(), false
 	info, err := boltfile.Read(path, func(bucket string, key, value []byte) error {
 		if bucket != checksumBucket {
 			tx.put(bucket, key, value)
@@ -96,7 +93,7 @@ func commitBolt(db *bbolt.DB, f func(*bbolt.Tx) error) error {
 }
 
 // write makes changes durable, and then visible.
-func (d *stableDB) write(changes []func(*stableTx)) error {
+func (d *DB) write(changes []func(*Tx)) error {
 	d.io <- struct{}{}
 	defer func() { <-d.io }()
 	tx := d.content.Load().begin()
@@ -118,10 +115,10 @@ func (d *stableDB) write(changes []func(*stableTx)) error {
 	return err
 }
 
-func (d *stableDB) fill(db *bbolt.DB) error {
+func (d *DB) fill(db *bbolt.DB) error {
 	content := d.content.Load()
 	var keys [][]byte
-	content.tree.Ascend(func(item stableItem) bool {
+	content.tree.Ascend(func(item item) bool {
 		keys = append(keys, item.key)
 		return true
 	})
@@ -133,8 +130,8 @@ func (d *stableDB) fill(db *bbolt.DB) error {
 	})
 }
 
-func (d *stableDB) compare(read func(boltfile.Visit) (boltfile.Info, error)) error {
-	var check stableCheck
+func (d *DB) compare(read func(boltfile.Visit) (boltfile.Info, error)) error {
+	var check verifier
 	info, err := read(check.visit)
 	if err == nil {
 		_, err = check.end(info)
@@ -145,8 +142,8 @@ func (d *stableDB) compare(read func(boltfile.Visit) (boltfile.Info, error)) err
 	return err
 }
 
-// scrub verifies the file, and writes a damaged one anew. It returns the number of bytes that it has read.
-func (d *stableDB) scrub() int64 {
+// Scrub verifies the file, and writes a damaged one anew. It returns the number of bytes that it has read.
+func (d *DB) Scrub() int64 {
 	d.io <- struct{}{}
 	defer func() { <-d.io }()
 	n, _ := d.file.Scrub() // the file logs the error, and Damage returns it
@@ -154,17 +151,17 @@ func (d *stableDB) scrub() int64 {
 }
 
 // Damage returns an error while the file is known to be damaged.
-func (d *stableDB) Damage() error { return d.file.Damage() }
+func (d *DB) Damage() error { return d.file.Damage() }
 
 // Close closes the file.
-func (d *stableDB) Close() error {
+func (d *DB) Close() error {
 	d.io <- struct{}{}
 	defer func() { <-d.io }()
 	return d.file.Close()
 }
 
 // Read implements directory.Store.
-func (d *stableDB) Read(key string, m wire.Message) error {
+func (d *DB) Read(key string, m wire.Message) error {
 	if value, ok := d.content.Load().get(directoryBucket, []byte(key)); ok {
 		return wire.Decode(value, m)
 	}
@@ -172,8 +169,8 @@ func (d *stableDB) Read(key string, m wire.Message) error {
 }
 
 // Write implements directory.Store.
-func (d *stableDB) Write(values directory.Values) error {
-	return d.change(func(tx *stableTx) {
+func (d *DB) Write(values directory.Values) error {
+	return d.Change(func(tx *Tx) {
 		for key, value := range values {
 			tx.put(directoryBucket, []byte(key), value)
 		}

@@ -1,9 +1,8 @@
-package raft
+package termstore
 
 import (
 	"errors"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -12,9 +11,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
+func TestStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "stable.db")
-	db, err := openStableDB(path, false, nil)
+	db, err := Open(path, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +21,7 @@ func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range groups {
 		wg.Go(func() {
-			s := db.group(GroupID{Partition: int32(i)}.key())
+			s := db.Group(idOf(i))
 			if _, err := s.GetUint64([]byte("CurrentTerm")); err == nil || err.Error() != "not found" {
 				t.Errorf("fresh group: err = %v; the library compares it with \"not found\"", err)
 			}
@@ -38,18 +37,18 @@ func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if err := db.change(func(tx *stableTx) { tx.deleteGroup(GroupID{Partition: 7}.key()) }); err != nil {
+	if err := db.Change(func(tx *Tx) { tx.DeleteGroup(idOf(7)) }); err != nil {
 		t.Fatal(err)
 	}
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if db, err = openStableDB(path, false, nil); err != nil {
+	if db, err = Open(path, false, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
 	for i := range groups {
-		s := db.group(GroupID{Partition: int32(i)}.key())
+		s := db.Group(idOf(i))
 		term, err := s.GetUint64(lastVoteTerm)
 		cand, candErr := s.Get(lastVoteCand)
 		if i == 7 {
@@ -68,7 +67,7 @@ func TestStableStoreKeepsTermsAndVotesOfGroupsApart(t *testing.T) {
 // second. It returns the errors, and the number of transactions. The one with number fails fails.
 func storeTerms(t *testing.T, fails int) (errs []error, transactions int) {
 	t.Helper()
-	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"), false, nil)
+	db, err := Open(filepath.Join(t.TempDir(), "stable.db"), false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,12 +82,12 @@ func storeTerms(t *testing.T, fails int) (errs []error, transactions int) {
 	errs = make([]error, 20)
 	var wg sync.WaitGroup
 	for i := range errs {
-		id := GroupID{Partition: int32(i)}
-		s := db.group(id.key())
+		id := idOf(i)
+		s := db.Group(id)
 		wg.Go(func() {
 			errs[i] = s.SetUint64(currentTerm, 1)
-			stored := db.group(id.key())
-			if ok := errs[i] == nil; stored.used() != ok || s.used() != ok {
+			stored := db.Group(id)
+			if ok := errs[i] == nil; stored.Used() != ok || s.Used() != ok {
 				t.Errorf("group %d: the write returned %v, and the store disagrees", i, errs[i])
 			}
 		})
@@ -121,13 +120,13 @@ func TestFailedTransactionFailsOnlyItsOwnTerms(t *testing.T) {
 
 // The library sets a vote's term and candidate with two calls. After a crash between them the old
 // vote must be unchanged.
-func TestStableStoreVoteIsAtomic(t *testing.T) {
+func TestStoreVoteIsAtomic(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "stable.db")
-	db, err := openStableDB(path, false, nil)
+	db, err := Open(path, false, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := db.group(GroupID{}.key())
+	s := db.Group(ID{})
 	for term, cand := range map[uint64]string{3: "a"} {
 		if err := s.SetUint64(lastVoteTerm, term); err != nil {
 			t.Fatal(err)
@@ -142,28 +141,19 @@ func TestStableStoreVoteIsAtomic(t *testing.T) {
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if db, err = openStableDB(path, false, nil); err != nil {
+	if db, err = Open(path, false, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	s = db.group(GroupID{}.key())
+	s = db.Group(ID{})
 	if term, err := s.GetUint64(lastVoteTerm); err != nil || term != 3 {
 		t.Errorf("vote is of term %d (%v), want 3", term, err)
 	}
 }
 
-func TestMalformedJoiningMarkIsDescribed(t *testing.T) {
-	db, err := openStableDB(filepath.Join(t.TempDir(), "stable.db"), false, nil)
-	if err != nil {
+func noError(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
-	}
-	defer db.Close()
-	s := db.group(GroupID{}.key())
-	if err := s.Set(joiningKey, []byte("short")); err != nil {
-		t.Fatal(err)
-	}
-	var j joiner
-	if err := j.load(s); err == nil || strings.Contains(err.Error(), "%!") || !strings.Contains(err.Error(), "5 bytes") {
-		t.Errorf("err = %v, want one that tells the length", err)
 	}
 }

@@ -1,4 +1,4 @@
-package raft
+package link
 
 import (
 	"sync"
@@ -9,9 +9,9 @@ import (
 // shortestFor is how long the shortest round trip is remembered at least.
 const shortestFor = time.Minute
 
-// shortestTrip is the shortest of the recent round trips of one kind. That one has waited in no queue.
+// ShortestTrip is the shortest of the recent round trips of one kind. That one has waited in no queue.
 // The zero value is ready, and safe for concurrent use.
-type shortestTrip struct {
+type ShortestTrip struct {
 	shortest atomic.Int64
 
 	mu      sync.Mutex    // guards the fields below
@@ -20,7 +20,8 @@ type shortestTrip struct {
 	rotated time.Time
 }
 
-func (s *shortestTrip) observe(sent, answered time.Time) {
+// Observe notes a round trip.
+func (s *ShortestTrip) Observe(sent, answered time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if answered.Sub(s.rotated) > shortestFor {
@@ -30,8 +31,8 @@ func (s *shortestTrip) observe(sent, answered time.Time) {
 	s.shortest.Store(int64(shorter(s.current, s.before)))
 }
 
-// get returns 0 if there was no round trip.
-func (s *shortestTrip) get() time.Duration { return time.Duration(s.shortest.Load()) }
+// Get returns 0 if there was no round trip.
+func (s *ShortestTrip) Get() time.Duration { return time.Duration(s.shortest.Load()) }
 
 // shorter returns the shorter of two times, of which 0 means none.
 func shorter(a, b time.Duration) time.Duration {

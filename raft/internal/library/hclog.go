@@ -1,4 +1,4 @@
-package raft
+package library
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// hclogAdapter passes the log lines of hashicorp/raft to slog at debug level. This package itself
+// hclogAdapter passes the log lines of hashicorp/raft to slog at debug level. Package raft itself
 // logs the events that operators need, such as lost links and failed replicas: once per node where
 // the library would log them once per group.
 type hclogAdapter struct {
@@ -18,7 +18,8 @@ type hclogAdapter struct {
 	name   string
 }
 
-func newHclog(logger *slog.Logger) hclog.Logger { return &hclogAdapter{logger: logger} }
+// NewLogger returns a logger for the library.
+func NewLogger(logger *slog.Logger) hclog.Logger { return &hclogAdapter{logger: logger} }
 
 func (a *hclogAdapter) Log(level hclog.Level, msg string, args ...any) {
 	if !a.logger.Enabled(context.Background(), slog.LevelDebug) {

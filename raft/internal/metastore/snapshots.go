@@ -1,5 +1,5 @@
 //nolint:forbidigo // the library keeps these files outside log/vfs
-package raft
+package metastore
 
 import (
 	"bytes"
@@ -22,6 +22,7 @@ import (
 	"balsa/internal/diskerr"
 	"balsa/log/vfs"
 	"balsa/raft/internal/boltfile"
+	"balsa/raft/internal/library"
 )
 
 const (
@@ -38,9 +39,9 @@ type storedSnapshot struct {
 	damage error // if it is set, only ID, Term and Index are valid: they are from the folder's name
 }
 
-// readSnapshots returns the snapshots in a directory of OpenMetadata, the latest first. The library's List
+// readSnapshots returns the snapshots in a directory, the latest first. The library's List
 // would skip a damaged one.
-func readSnapshots(dir string, check metadataCheck) ([]*storedSnapshot, error) {
+func readSnapshots(dir string, check checker) ([]*storedSnapshot, error) {
 	names, err := os.ReadDir(filepath.Join(dir, snapshotsDir))
 	if diskerr.IsUnreadable(err) {
 		return nil, describeFile(filepath.Join(dir, snapshotsDir), boltfile.Damagef("%s", err.Error()))
@@ -56,7 +57,7 @@ func readSnapshots(dir string, check metadataCheck) ([]*storedSnapshot, error) {
 			continue // unfinished, or not the library's
 		}
 		path := filepath.Join(dir, snapshotsDir, s.ID)
-		if err := s.read(path, check); errors.Is(err, boltfile.ErrDamaged) {
+		if err := s.readFolder(path, check); errors.Is(err, boltfile.ErrDamaged) {
 			s.damage = describeFile(path, err)
 		} else if err != nil {
 			return nil, describeFile(path, err)
@@ -69,8 +70,8 @@ func readSnapshots(dir string, check metadataCheck) ([]*storedSnapshot, error) {
 	return all, nil
 }
 
-// read verifies a snapshot. Its description has no checksum, but repeats the folder's name and the voters.
-func (s *storedSnapshot) read(path string, check metadataCheck) error {
+// readFolder verifies a snapshot. Its description has no checksum, but repeats the folder's name and the voters.
+func (s *storedSnapshot) readFolder(path string, check checker) error {
 	description, err := os.ReadFile(filepath.Join(path, "meta.json"))
 	var state []byte
 	if err == nil {
@@ -112,14 +113,14 @@ func repeatsVoters(meta *hraft.SnapshotMeta) bool {
 
 // write stores the snapshot durably, and returns the name of its folder. The oldest snapshots are deleted.
 func (s *storedSnapshot) write(dir string, logger *slog.Logger) (name string, err error) {
-	files, err := hraft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, newHclog(logger))
+	files, err := hraft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, library.NewLogger(logger))
 	if err != nil {
 		return "", fmt.Errorf("write a metadata snapshot: %w", err)
 	}
 	_, trans := hraft.NewInmemTransport("") // the library encodes the members with a transport
 	sink, err := files.Create(hraft.SnapshotVersionMax, s.Index, s.Term, s.Configuration, s.ConfigurationIndex, trans)
 	if err == nil {
-		err = metadataSnapshot(s.state).Persist(sink)
+		err = Snapshot(s.state).Persist(sink)
 	}
 	if err == nil { // the library syncs neither the names of the two files, nor that of snapshotsDir
 		err = errors.Join(vfs.OS{}.SyncDir(filepath.Join(dir, snapshotsDir, sink.ID())), vfs.OS{}.SyncDir(dir))
@@ -136,7 +137,7 @@ func removeSnapshot(dir, name string) error {
 
 // scrubSnapshots writes the latest snapshot anew if its files are damaged, and deletes other damaged ones,
 // which nothing needs. It returns the number of bytes that it has read. The caller holds s.io.
-func (s *metadataStore) scrubSnapshots() (n int64, err error) {
+func (s *Store) scrubSnapshots() (n int64, err error) {
 	if s.file.InPlace() != nil {
 		return 0, nil // the node's test of its disk reports that
 	}
@@ -166,7 +167,7 @@ func (s *metadataStore) scrubSnapshots() (n int64, err error) {
 }
 
 // List implements hraft.SnapshotStore.
-func (s *metadataStore) List() ([]*hraft.SnapshotMeta, error) {
+func (s *Store) List() ([]*hraft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.snapshot != nil {
@@ -176,7 +177,7 @@ func (s *metadataStore) List() ([]*hraft.SnapshotMeta, error) {
 }
 
 // Open implements hraft.SnapshotStore.
-func (s *metadataStore) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
+func (s *Store) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, one := range []*storedSnapshot{s.snapshot, s.overtaken} {
@@ -188,31 +189,31 @@ func (s *metadataStore) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, err
 }
 
 // Create implements hraft.SnapshotStore.
-func (s *metadataStore) Create(version hraft.SnapshotVersion, index, term uint64, members hraft.Configuration,
+func (s *Store) Create(version hraft.SnapshotVersion, index, term uint64, members hraft.Configuration,
 	membersIndex uint64, _ hraft.Transport,
 ) (hraft.SnapshotSink, error) {
-	return &metadataSink{store: s, meta: hraft.SnapshotMeta{
+	return &snapshotSink{store: s, meta: hraft.SnapshotMeta{
 		Version: version, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term,
 		Configuration: members, ConfigurationIndex: membersIndex,
 	}}, nil
 }
 
-// metadataSink collects a snapshot in memory, and stores it when it is closed.
-type metadataSink struct {
+// snapshotSink collects a snapshot in memory, and stores it when it is closed.
+type snapshotSink struct {
 	bytes.Buffer
-	store *metadataStore
+	store *Store
 	meta  hraft.SnapshotMeta
 	ended bool
 }
 
-func (k *metadataSink) ID() string { return k.meta.ID }
+func (k *snapshotSink) ID() string { return k.meta.ID }
 
-func (k *metadataSink) Cancel() error {
+func (k *snapshotSink) Cancel() error {
 	k.ended = true
 	return nil
 }
 
-func (k *metadataSink) Close() error {
+func (k *snapshotSink) Close() error {
 	if k.ended {
 		return nil
 	}
@@ -236,18 +237,18 @@ func (k *metadataSink) Close() error {
 	return nil
 }
 
-// dropMetadata deletes the log and the snapshots in a directory, and leaves an empty log.
-func dropMetadata(dir string) error {
+// Drop deletes the log and the snapshots in a directory, and leaves an empty log.
+func Drop(dir string) error {
 	if err := os.RemoveAll(filepath.Join(dir, snapshotsDir)); err != nil {
 		return err
 	}
-	return errors.Join(os.Truncate(filepath.Join(dir, MetadataFile), 0), vfs.OS{}.SyncDir(dir))
+	return errors.Join(os.Truncate(filepath.Join(dir, File), 0), vfs.OS{}.SyncDir(dir))
 }
 
-// seedMetadata writes the files of a replica that begins with a snapshot at index.
-func seedMetadata(dir string, members hraft.Configuration, index uint64, state []byte) error {
+// Seed writes the files of a replica that begins with a snapshot at index.
+func Seed(dir string, members hraft.Configuration, index uint64, state []byte) error {
 	const term = 1
-	store := newMetadataStore(dir, nil, slog.New(slog.DiscardHandler))
+	store := New(dir, nil, slog.New(slog.DiscardHandler))
 	store.values[string(currentTerm)] = binary.BigEndian.AppendUint64(nil, term)
 	snapshot := storedSnapshot{state: state, SnapshotMeta: hraft.SnapshotMeta{
 		Index: index, Term: term, Configuration: members, ConfigurationIndex: 1,
@@ -261,3 +262,17 @@ func seedMetadata(dir string, members hraft.Configuration, index uint64, state [
 	}
 	return store.file.Close()
 }
+
+// Snapshot is the hraft.FSMSnapshot of an encoded state.
+type Snapshot []byte
+
+// Persist implements hraft.FSMSnapshot.
+func (s Snapshot) Persist(sink hraft.SnapshotSink) error {
+	if _, err := sink.Write(s); err != nil {
+		return errors.Join(err, sink.Cancel())
+	}
+	return sink.Close()
+}
+
+// Release implements hraft.FSMSnapshot.
+func (s Snapshot) Release() {}

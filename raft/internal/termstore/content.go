@@ -1,9 +1,8 @@
-package raft
+package termstore
 
 import (
 	"bytes"
 	"encoding/binary"
-	"hash/crc32"
 
 	"github.com/google/btree"
 	"go.etcd.io/bbolt"
@@ -22,19 +21,19 @@ const (
 	checksumKey    = "all"
 )
 
-// stableContent is the content of the term store. It is immutable.
-type stableContent struct {
-	tree *btree.BTreeG[stableItem]
+// content is the content of the term store. It is immutable.
+type content struct {
+	tree *btree.BTreeG[item]
 	sum  uint64 // of keySum over all keys, so a write need not read the others
 }
 
-// stableItem is a key from treeKey, with its value.
-type stableItem struct{ key, value []byte }
+// item is a key from treeKey, with its value.
+type item struct{ key, value []byte }
 
-func newStableContent() *stableContent {
+func newContent() *content {
 	const degree = 16
-	less := func(a, b stableItem) bool { return bytes.Compare(a.key, b.key) < 0 }
-	return &stableContent{tree: btree.NewG(degree, less)}
+	less := func(a, b item) bool { return bytes.Compare(a.key, b.key) < 0 }
+	return &content{tree: btree.NewG(degree, less)}
 }
 
 func treeKey(bucket string, key []byte) []byte {
@@ -46,18 +45,18 @@ func appendTreeKey(to []byte, bucket string, key []byte) []byte {
 }
 
 func keySum(treeKey, value []byte) uint64 {
-	return uint64(crc32.Update(crc32.Checksum(treeKey, castagnoli), castagnoli, value)) * uint64(2*len(treeKey)+1)
+	return uint64(boltfile.Sum(treeKey, value)) * uint64(2*len(treeKey)+1)
 }
 
-func (c *stableContent) get(bucket string, key []byte) ([]byte, bool) {
-	item, ok := c.tree.Get(stableItem{key: treeKey(bucket, key)})
+func (c *content) get(bucket string, key []byte) ([]byte, bool) {
+	item, ok := c.tree.Get(item{key: treeKey(bucket, key)})
 	return item.value, ok
 }
 
 // each calls f in order for the keys of a bucket that begin with prefix.
-func (c *stableContent) each(bucket string, prefix []byte, f func(key, value []byte)) {
+func (c *content) each(bucket string, prefix []byte, f func(key, value []byte)) {
 	first := treeKey(bucket, prefix)
-	c.tree.AscendGreaterOrEqual(stableItem{key: first}, func(item stableItem) bool {
+	c.tree.AscendGreaterOrEqual(item{key: first}, func(item item) bool {
 		matches := bytes.HasPrefix(item.key, first)
 		if matches {
 			f(item.key[len(bucket)+1:], item.value)
@@ -66,45 +65,45 @@ func (c *stableContent) each(bucket string, prefix []byte, f func(key, value []b
 	})
 }
 
-// stableTx collects the changes of one transaction.
-type stableTx struct {
-	tree    *btree.BTreeG[stableItem]
+// Tx collects the changes of one transaction.
+type Tx struct {
+	tree    *btree.BTreeG[item]
 	sum     uint64
 	changed [][]byte // keys of tree
 }
 
 // begin may run beside readers, but not beside another begin.
-func (c *stableContent) begin() *stableTx { return &stableTx{tree: c.tree.Clone(), sum: c.sum} }
+func (c *content) begin() *Tx { return &Tx{tree: c.tree.Clone(), sum: c.sum} }
 
-func (tx *stableTx) result() *stableContent { return &stableContent{tx.tree.Clone(), tx.sum} }
+func (tx *Tx) result() *content { return &content{tx.tree.Clone(), tx.sum} }
 
-func (tx *stableTx) put(bucket string, key, value []byte) {
+func (tx *Tx) put(bucket string, key, value []byte) {
 	k := treeKey(bucket, key)
-	if before, ok := tx.tree.ReplaceOrInsert(stableItem{k, bytes.Clone(value)}); ok {
+	if before, ok := tx.tree.ReplaceOrInsert(item{k, bytes.Clone(value)}); ok {
 		tx.sum -= keySum(k, before.value)
 	}
 	tx.sum, tx.changed = tx.sum+keySum(k, value), append(tx.changed, k)
 }
 
-func (tx *stableTx) delete(bucket string, key []byte) {
+func (tx *Tx) delete(bucket string, key []byte) {
 	k := treeKey(bucket, key)
-	if before, ok := tx.tree.Delete(stableItem{key: k}); ok {
+	if before, ok := tx.tree.Delete(item{key: k}); ok {
 		tx.sum, tx.changed = tx.sum-keySum(k, before.value), append(tx.changed, k)
 	}
 }
 
-// putIn sets a key of a group.
-func (tx *stableTx) putIn(id stableID, key, value []byte) {
+// Put sets a key of a group.
+func (tx *Tx) Put(id ID, key, value []byte) {
 	tx.put(groupsBucket, append(id[:], key...), value)
 }
 
-// deleteGroup deletes all keys of a group.
-func (tx *stableTx) deleteGroup(id stableID) {
+// DeleteGroup deletes all keys of a group.
+func (tx *Tx) DeleteGroup(id ID) {
 	tx.result().each(groupsBucket, id[:], func(key, _ []byte) { tx.delete(groupsBucket, key) })
 }
 
 // keys returns the argument for boltfile.File.Write.
-func (tx *stableTx) keys() [][]byte {
+func (tx *Tx) keys() [][]byte {
 	keys := make([][]byte, len(tx.changed))
 	for i, k := range tx.changed {
 		_, keys[i], _ = bytes.Cut(k, []byte{0})
@@ -113,14 +112,14 @@ func (tx *stableTx) keys() [][]byte {
 }
 
 // store writes some keys of the tree to bbolt, deletes those that the tree lacks, and writes the checksum.
-func (c *stableContent) store(tx *bbolt.Tx, treeKeys [][]byte) error {
+func (c *content) store(tx *bbolt.Tx, treeKeys [][]byte) error {
 	for _, k := range treeKeys {
 		name, key, _ := bytes.Cut(k, []byte{0})
 		b, err := tx.CreateBucketIfNotExists(name)
 		if err != nil {
 			return err
 		}
-		if item, ok := c.tree.Get(stableItem{key: k}); ok {
+		if item, ok := c.tree.Get(item{key: k}); ok {
 			err = b.Put(key, item.value)
 		} else {
 			err = b.Delete(key)
@@ -134,28 +133,28 @@ func (c *stableContent) store(tx *bbolt.Tx, treeKeys [][]byte) error {
 		return err
 	}
 	record := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(tx.ID())), c.sum)
-	return b.Put([]byte(checksumKey), sealValue([]byte(checksumKey), record))
+	return b.Put([]byte(checksumKey), boltfile.Seal([]byte(checksumKey), record))
 }
 
-// stableCheck verifies a term store while it is read.
-type stableCheck struct {
+// verifier verifies a term store while it is read.
+type verifier struct {
 	sum                    uint64 // of the keys so far
 	transaction, storedSum uint64 // from checksumBucket
 	unknown                string // a bucket that this release does not write
 	key                    []byte // memory for the treeKey of each key
 }
 
-func (c *stableCheck) visit(bucket string, key, value []byte) error {
+func (c *verifier) visit(bucket string, key, value []byte) error {
 	switch bucket {
 	case checksumBucket:
-		record, ok := unsealValue(key, value)
+		record, ok := boltfile.Unseal(key, value)
 		if !ok || len(record) != 16 {
 			return boltfile.Damagef("its checksum is malformed")
 		}
 		c.transaction, c.storedSum = binary.BigEndian.Uint64(record), binary.BigEndian.Uint64(record[8:])
 		return nil
 	case groupsBucket:
-		if len(key) <= len(stableID{}) {
+		if len(key) <= len(ID{}) {
 			return boltfile.Damagef("it has a key of %d bytes", len(key))
 		}
 	case directoryBucket:
@@ -168,7 +167,7 @@ func (c *stableCheck) visit(bucket string, key, value []byte) error {
 }
 
 // end reports whether the file has a current checksum, and returns an error if it is damaged.
-func (c *stableCheck) end(info boltfile.Info) (sealed bool, err error) {
+func (c *verifier) end(info boltfile.Info) (sealed bool, err error) {
 	switch sealed = c.transaction == info.Transaction; {
 	case sealed && c.sum != c.storedSum:
 		err = boltfile.Damagef("its checksum does not match")
