@@ -18,10 +18,10 @@ import (
 // Standing is the state of a replica that decides whether it can be elected.
 type Standing struct {
 	Voters  []NodeID `json:"voters,omitempty"`
-	Joining bool     `json:"joining,omitempty"`
-	Leads   bool     `json:"leads,omitempty"` // it leads, and hears a majority
+	Joining bool     `json:"joining,omitzero"`
+	Leads   bool     `json:"leads,omitzero"` // it leads, and hears a majority
 	// Incomplete says that the replica has a leader's state, but not yet the entries that lead to it.
-	Incomplete bool      `json:"incomplete,omitempty"`
+	Incomplete bool      `json:"incomplete,omitzero"`
 	Term       uint64    `json:"term"`
 	LastIndex  log.Index `json:"last_index"`
 	LastEpoch  log.Epoch `json:"last_epoch"`

@@ -100,12 +100,12 @@ func (h *Host) Admitted() <-chan struct{} { return h.directory.Admitted() }
 // Directory describes a node's data directory.
 type Directory struct {
 	ID      uint64 `json:"id"`
-	Joining bool   `json:"joining,omitempty"`
-	Term    uint64 `json:"term,omitempty"` // the latest one in the roster
+	Joining bool   `json:"joining,omitzero"`
+	Term    uint64 `json:"term,omitzero"` // the latest one in the roster
 	// Refused says that Host.Refusal is not nil. Forked adds that the directory's metadata may have entries
 	// that the cluster's never had. Without it, that log is only shorter.
-	Refused bool `json:"refused,omitempty"`
-	Forked  bool `json:"forked,omitempty"`
+	Refused bool `json:"refused,omitzero"`
+	Forked  bool `json:"forked,omitzero"`
 	// Lost says that the refusal comes from a recovery. Objector is the peer that refuses, or NoNode.
 	Lost     bool   `json:"-"`
 	Objector NodeID `json:"-"`

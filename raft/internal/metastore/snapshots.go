@@ -5,7 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"hash/crc64"
@@ -87,7 +87,8 @@ func (s *storedSnapshot) readFolder(path string, check checker) error {
 		hraft.SnapshotMeta
 		CRC []byte
 	}
-	if json.Unmarshal(description, &meta) != nil || meta.Version != hraft.SnapshotVersionMax || meta.ID != s.ID ||
+	err = json.Unmarshal(description, &meta, json.MatchCaseInsensitiveNames(true)) // as the library reads it
+	if err != nil || meta.Version != hraft.SnapshotVersionMax || meta.ID != s.ID ||
 		meta.Term != s.Term || meta.Index != s.Index || meta.ConfigurationIndex > s.Index ||
 		checkMembers(meta.Configuration) != nil || !repeatsVoters(&meta.SnapshotMeta) {
 		return boltfile.Damagef("its meta.json is malformed")
