@@ -18,7 +18,7 @@ func restartWithLaggards(t *testing.T, size int, laggards ...NodeID) *fleet {
 	f.start()
 	f.openQuietly(1)
 	leader := f.nodes[2].group(0)
-	leader.Campaign()
+	leader.campaignNow()
 	f.awaitLeaders(0, 1)
 	time.Sleep(time.Second)
 	f.loseRequests(func(r lostRequest) bool { return r.Type == link.FrameAppend && slices.Contains(laggards, r.to) })
@@ -108,7 +108,7 @@ func TestCampaignEndsWhenAnotherVoterLeads(t *testing.T) {
 		waits.host.elections.later.acquire(t.Context(), &campaign{})
 		waits.CampaignIfLeaderless()
 		time.Sleep(2 * campaignStep)
-		f.nodes[1].group(0).Campaign()
+		f.nodes[1].group(0).campaignNow()
 		time.Sleep(campaignStep)
 		if !waits.hearsLeader() || waits.campaign.Load() != nil {
 			t.Errorf("it knows %+v, and still has its campaign", waits.Leadership())

@@ -206,7 +206,7 @@ func TestCandidateStandsAgainAtOnce(t *testing.T) {
 		time.Sleep(votesTake)
 		for range 3 {
 			before := alone.group.raft.CurrentTerm()
-			alone.group.Campaign()
+			alone.group.campaignNow()
 			time.Sleep(votesTake)
 			if now := alone.group.raft.CurrentTerm(); now == before || alone.group.raft.State() != hraft.Candidate {
 				t.Errorf("it is a %v in term %d, as before it stood", alone.group.raft.State(), now)

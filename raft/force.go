@@ -103,7 +103,7 @@ func (g *Group) Force(ctx context.Context, seen Standing, term uint64, command [
 		return err
 	}
 	g.logger.Warn("an operator has made this replica the only voter", "last index", seen.LastIndex, "epoch", term)
-	for g.Campaign(); !g.Leadership().Ready || uint64(g.Leadership().Epoch) < term; {
+	for g.campaignNow(); !g.Leadership().Ready || uint64(g.Leadership().Epoch) < term; {
 		if !timers.Sleep(ctx, transferPoll) {
 			return fmt.Errorf("wait for the election of group %s: %w", g.id, ctx.Err())
 		}

@@ -81,7 +81,7 @@ func TestLaggardDoesNotKnowItsPromotion(t *testing.T) {
 		if _, err := leader.group.trans.elect(4, link.FrameTimeoutNow, vote{}); err == nil {
 			t.Error("a learner takes a leadership")
 		}
-		laggard.group.Campaign()
+		laggard.group.campaignNow()
 		time.Sleep(time.Second)
 		if now := laggard.group.raft.CurrentTerm(); now != term {
 			t.Fatalf("a learner went from term %d to term %d", term, now)

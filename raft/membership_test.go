@@ -155,7 +155,7 @@ func TestForgetfulNodeDoesNotVote(t *testing.T) {
 	c.founders = 3
 	lagging.start()
 	for range 20 { // the lagging replica would win with that vote
-		lagging.group.Campaign()
+		lagging.group.campaignNow()
 		time.Sleep(quick.Heartbeat / 20)
 		if l := lagging.group.Leadership(); l.Leader == lagging.id {
 			t.Fatal("a replica that lacks acknowledged records was elected")
@@ -207,10 +207,10 @@ func TestRemovedReplicaDoesNotDisturb(t *testing.T) {
 	})
 	epoch := leader.group.Leadership().Epoch
 	removed.start() // it still believes that it is a voter
-	removed.group.Campaign()
+	removed.group.campaignNow()
 	want = append(want, c.write("b", 50)...)
 	for range 10 {
-		removed.group.Campaign()
+		removed.group.campaignNow()
 		time.Sleep(quick.Heartbeat / 10)
 	}
 	want = append(want, c.write("c", 5)...)

@@ -82,7 +82,7 @@ func TestFormerLeaderAcknowledgesWhatIsDurable(t *testing.T) {
 	eventually(t, "the others have it", func() bool {
 		return former.plog.LastIndex() > before && others[0].plog.LastIndex() > before && others[1].plog.LastIndex() > before
 	})
-	others[0].group.Campaign()
+	others[0].group.campaignNow()
 	var next *testNode
 	eventually(t, "the leadership changed", func() bool {
 		i := slices.IndexFunc(others, func(n *testNode) bool { return n.group.Leadership().Ready })
@@ -268,7 +268,7 @@ func TestStalledReplicaIsNotElected(t *testing.T) {
 		}
 	}
 	eventually(t, "another leads", func() bool {
-		former.group.Campaign() // it always tries first
+		former.group.campaignNow() // it always tries first
 		if former.group.raft.State() == hraft.Leader {
 			t.Error("the replica whose disk hangs was elected")
 			return true

@@ -126,7 +126,7 @@ func TestVoterDoesNotDeposeItsCandidate(t *testing.T) {
 		defer c.stop()
 		voter, candidate := withoutLeader(c, false)
 		term := candidate.raft.CurrentTerm() + 1
-		candidate.Campaign()
+		candidate.campaignNow()
 		for voter.raft.CurrentTerm() < term {
 			time.Sleep(time.Millisecond)
 		}
@@ -146,7 +146,7 @@ func TestCandidateSkipsTheTermsOfItsVoters(t *testing.T) {
 		behind, ahead := withoutLeader(c, true)
 		c.pipes.isolate(behind.Host(), true)
 		for range 3 {
-			behind.Campaign()
+			behind.campaignNow()
 			time.Sleep(votesTake)
 		}
 		c.pipes.isolate(behind.Host(), false)

@@ -2,12 +2,12 @@ package raft
 
 import hraft "github.com/hashicorp/raft"
 
-// Campaign makes this replica start an election at once. It does nothing if the replica leads
+// campaignNow makes this replica start an election at once. It does nothing if the replica leads
 // already, has no vote yet, or could not append entries as the leader. There is no pre-vote, so a
 // healthy leader would be deposed: call it only if the group has none.
-func (g *Group) Campaign() { g.campaignAfter(0) }
+func (g *Group) campaignNow() { g.campaignAfter(0) }
 
-// campaignAfter is Campaign for an election in a later term than the given one. It reports whether
+// campaignAfter is campaignNow for an election in a later term than the given one. It reports whether
 // the election starts.
 func (g *Group) campaignAfter(term uint64) bool {
 	if g.ephemeral != nil || g.raft.State() == hraft.Leader || g.Joining() || !g.Votes() || g.disk.stalled() {

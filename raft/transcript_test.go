@@ -79,7 +79,7 @@ func (s *transcript) run(command string, args []string) string {
 	case "propose":
 		s.node(args[0]).group.Propose(batch.KindData, batch.Build([][]byte{[]byte("x")}, 1))
 	case "campaign":
-		s.node(args[0]).group.Campaign()
+		s.node(args[0]).group.campaignNow()
 	case "kill":
 		for _, other := range s.nodes {
 			s.cut(s.node(args[0]).id, other.id, syscall.ECONNREFUSED)
