@@ -52,7 +52,7 @@ func TestOtherClustersAreRefused(t *testing.T) {
 	}
 }
 
-// A node of 0.4 or earlier calls without a mark, and answers with that of its caller.
+// A node that is too old calls without a mark, and answers with that of its caller.
 func TestOldNodesAreRefused(t *testing.T) {
 	withRosterCluster(t, 1, func(t *testing.T, c *rosterCluster) {
 		check := func(direction string, err error) {

@@ -237,7 +237,7 @@ func TestMissingBlock(t *testing.T) {
 	}
 }
 
-// An older version knows no journal. If it was started after a crash, its data must stay. Damage in
+// Data that was written without the journal after a crash must stay. Damage in
 // old bytes must not keep later ones from being restored.
 func TestOtherDataStays(t *testing.T) {
 	n := newNode(t)

@@ -15,7 +15,7 @@ import (
 
 // An operator may put back an older copy of one folder, and leave the term store as it is. So each folder has
 // a stamp of its own, in a file. It rises after replicas have written there, first in the file and then in the
-// term store. So the folder is never behind the term store, whatever crashes. Release 0.6 changes neither.
+// term store. So the folder is never behind the term store, whatever crashes.
 
 // StampFile is the name of that file.
 const StampFile = "stamp"

@@ -89,7 +89,7 @@ func (r *folderRig) wantRefused(when string, want bool) {
 
 func TestOlderFolderIsRefused(t *testing.T) {
 	r := newFolderRig(t)
-	r.wantRefused("of an earlier release", false)
+	r.wantRefused("without any stamp", false)
 	r.write(r.mem)
 	r.write(r.mem)
 	r.wantRefused("the latest", false)
@@ -110,7 +110,7 @@ func TestOlderFolderIsRefused(t *testing.T) {
 	r.write(r.mem)
 	r.wantRefused("after another start", true)
 	r.must(Reset(memStore{r.values, r.mem}, 11))
-	r.wantRefused("after it was given up, also by release 0.6", false)
+	r.wantRefused("after it was given up", false)
 }
 
 func TestNoCrashMakesAFolderOlder(t *testing.T) {

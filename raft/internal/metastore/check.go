@@ -15,9 +15,8 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// bbolt has no checksums for its values, so the metadata group adds its own, where earlier releases do not
-// mind them. An entry has one in its Extensions, which those releases store and send on unread. A term or a
-// vote has one at the end of its value. Data without a checksum gets only a plausibility check.
+// bbolt has no checksums for its values, so the store adds its own. An entry has one in its Extensions. A term
+// or a vote has one at the end of its value. Stored data without a checksum gets only a plausibility check.
 
 // checker verifies the data of the metadata group.
 type checker struct {

@@ -120,8 +120,8 @@ func (r *logReader) checkTerm(hasSnapshot bool) error {
 type Stored struct {
 	content
 	empty    bool  // File is missing, or has no bytes
-	unsealed bool  // an earlier release has written to File
-	flaw     error // Damage of File that has destroyed nothing that the replica needs
+	unsealed bool  // an entry or a value in File has no checksum
+	flaw     error // damage of File that has destroyed nothing that the replica needs
 }
 
 // IsBlank reports whether there are neither entries nor a snapshot.

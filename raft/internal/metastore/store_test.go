@@ -1,6 +1,7 @@
 package metastore
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -138,16 +139,13 @@ func TestLogStandsInForADamagedSnapshot(t *testing.T) {
 	}
 }
 
-// An earlier release uses raft-boltdb directly.
-func TestMetadataFileSurvivesADowngrade(t *testing.T) {
+// raft-boltdb alone writes no checksums.
+func TestDataWithoutChecksumsGetsThem(t *testing.T) {
 	t.Parallel()
 	s := filledStore(t, 15)
 	noError(t, s.Close())
 	plain, err := raftboltdb.NewBoltStore(s.file.Path)
 	noError(t, err)
-	if term, err := plain.GetUint64(currentTerm); term != 9 {
-		t.Errorf("an earlier release reads term %d, %v", term, err)
-	}
 	noError(t, plain.SetUint64(currentTerm, 10), plain.SetUint64(lastVoteTerm, 10))
 	noError(t, plain.Set(lastVoteCand, []byte("3")), plain.StoreLog(testEntry(81)), plain.Close())
 	s = openTestStore(t, s.dir)
@@ -157,6 +155,23 @@ func TestMetadataFileSurvivesADowngrade(t *testing.T) {
 	vote := stored.values[string(lastVoteCand)]
 	if string(vote) != "3" || len(stored.entries) != 67 || stored.unsealed {
 		t.Errorf("vote %q, %d entries, without checksums: %t", vote, len(stored.entries), stored.unsealed)
+	}
+}
+
+// Files on disk have these bytes. Never change them.
+func TestGoldenDataWithoutChecksums(t *testing.T) {
+	entry, err := hex.DecodeString("86aa417070656e6465644174af010000000ee1aec28000000000ffffa444617461a7636f6d6d" +
+		"616e64aa457874656e73696f6e73c0a5496e64657801a45465726d02a45479706500")
+	var entries []*hraft.Log
+	r := logReader{
+		check: checker{func([]byte) error { return nil }}, values: map[string][]byte{},
+		each: func(l *hraft.Log) { entries = append(entries, l) },
+	}
+	one, two := []byte{7: 1}, []byte{7: 2}
+	noError(t, err, r.visit("conf", []byte("CurrentTerm"), two), r.visit("conf", []byte("LastVoteTerm"), two),
+		r.visit("conf", []byte("LastVoteCand"), []byte("3")), r.visit("logs", one, entry), r.damage, r.checkTerm(false))
+	if len(entries) != 1 || entries[0].Term != 2 || string(entries[0].Data) != "command" || len(r.values) != 3 {
+		t.Errorf("read %+v and %q", entries, r.values)
 	}
 }
 

@@ -10,13 +10,12 @@ import (
 	"balsa/raft/internal/boltfile"
 )
 
-// The buckets of the term store. Earlier releases ignore those that they do not know.
+// The buckets of the term store.
 const (
 	groupsBucket    = "groups"    // terms, votes and marks; the keys begin with the group's id
 	directoryBucket = "directory" // the roster and the stamps
 	// checksumBucket has one key, with the checksum of the other buckets and the id of the transaction
-	// that wrote it. If a later transaction is the last, an earlier release has changed the file, and the
-	// checksum says nothing.
+	// that wrote it. If a later transaction is the last, the checksum says nothing.
 	checksumBucket = "checksum"
 	checksumKey    = "all"
 )

@@ -111,7 +111,7 @@ func TestDeletionOfTermsNamesItsKeys(t *testing.T) {
 	noError(t, d.Close())
 }
 
-func TestTermStoreSurvivesADowngrade(t *testing.T) {
+func TestOutdatedChecksumIsRenewed(t *testing.T) {
 	t.Parallel()
 	d, path := filledTerms(t)
 	noError(t, d.Close())
@@ -126,6 +126,25 @@ func TestTermStoreSurvivesADowngrade(t *testing.T) {
 	noError(t, d.Close())
 	filetest.Overwrite(t, path, bytes.ReplaceAll(filetest.Content(t, path), []byte("12345678"), []byte("12345670")))
 	if _, err := Open(path, true, nil); !errors.Is(err, boltfile.ErrDamaged) {
-		t.Errorf("the term of the earlier release has got no checksum: %v", err)
+		t.Errorf("the later term has got no checksum: %v", err)
+	}
+}
+
+// Files on disk have these bytes. Never change them.
+func TestGoldenFileWithoutAChecksum(t *testing.T) {
+	const id = "\x09\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x07\x00\x00\x00\x03"
+	path := filepath.Join(t.TempDir(), "stable.db")
+	plain, err := openBolt(path, &bbolt.Options{})
+	noError(t, err)
+	noError(t, plain.Update(func(tx *bbolt.Tx) error {
+		b, err := tx.CreateBucket([]byte("groups"))
+		noError(t, err)
+		return b.Put([]byte(id+"CurrentTerm"), []byte{7: 5})
+	}), plain.Close())
+	d, err := Open(path, true, nil)
+	noError(t, err)
+	term, err := d.Group(ID{9, 15: 7, 19: 3}).GetUint64(currentTerm)
+	if noError(t, err, d.Close()); term != 5 {
+		t.Errorf("read term %d", term)
 	}
 }
