@@ -56,7 +56,8 @@ func TestDamagedMetadataIsRebuiltAtTheStart(t *testing.T) {
 					c.up(n)
 					time.Sleep(time.Minute)
 					m := c.metadata[n]
-					if !m.Joining() || m.Damage() == nil || !bytes.Equal(filetest.Content(t, n.metadataFile()), damaged) {
+					if !m.Joining() || m.Damage() == nil ||
+						!bytes.Equal(filetest.Content(t, n.metadataFile()), damaged) {
 						t.Fatalf("joining %t, damage %v, or the file has changed", m.Joining(), m.Damage())
 					}
 					eventually(t, "the replica votes", func() bool {
@@ -66,7 +67,8 @@ func TestDamagedMetadataIsRebuiltAtTheStart(t *testing.T) {
 					noError(t, m.Damage())
 					c.down(n)
 					c.up(n)
-					if c.metadata[n].Joining() || !bytes.Contains(filetest.Content(t, n.metadataFile()), []byte("payload")) {
+					if c.metadata[n].Joining() ||
+						!bytes.Contains(filetest.Content(t, n.metadataFile()), []byte("payload")) {
 						t.Error("the rebuilt replica is not on the disk")
 					}
 				})

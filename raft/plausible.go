@@ -30,7 +30,10 @@ func highestTerm(now time.Time) uint64 {
 // checkTerm returns an error if a term is implausible.
 func checkTerm(term uint64) error {
 	if highest := highestTerm(time.Now()); term > highest {
-		return fmt.Errorf("%w %d: at most %d can have been reached by now; check the clocks, and who can connect to the peer port", errTerm, term, highest)
+		return fmt.Errorf(
+			"%w %d: at most %d can have been reached by now; check the clocks, and who can connect to the peer port",
+			errTerm, term, highest,
+		)
 	}
 	return nil
 }

@@ -21,10 +21,8 @@ func TestPacer(t *testing.T) {
 		t.Errorf("after Forgive: starts after %v", start.Sub(now))
 	}
 	now = now.Add(5 * time.Second)
-	if start, end := p.Take(
-		100, now,
-	); !start.Equal(now) || end.Sub(now) != 100*time.Millisecond ||
-		!p.Due().Equal(end) {
+	start, end := p.Take(100, now)
+	if !start.Equal(now) || end.Sub(now) != 100*time.Millisecond || !p.Due().Equal(end) {
 		t.Errorf("after a rest: from %v to %v, due at %v", start, end, p.Due())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
