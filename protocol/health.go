@@ -1,10 +1,11 @@
 package protocol
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"time"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/tagged"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,7 +20,7 @@ type Health struct {
 	Now     time.Time `json:"now"` // by the clock of the broker
 	// ClockAhead is how far that clock is ahead of the other brokers' clocks, or behind if it is negative.
 	// It is 0 unless the broker deletes nothing by age for this reason.
-	ClockAhead time.Duration `json:"clock_ahead_ns,omitempty"`
+	ClockAhead time.Duration `json:"clock_ahead_ns,omitzero"`
 
 	// Sync is a time that 99 % of the last fsyncs did not exceed.
 	Sync time.Duration `json:"sync_ns"`
@@ -34,23 +35,23 @@ type Health struct {
 	Unguarded Unguarded   `json:"unguarded,omitzero"`
 	Overruled []Overruled `json:"overruled,omitempty"`
 	// Archive is nil if neither the broker nor its cluster has an archive.
-	Archive *ArchiveHealth `json:"archive,omitempty"`
+	Archive *ArchiveHealth `json:"archive,omitzero"`
 	// Queues is nil if the broker knows no problem of a queue.
-	Queues *QueueHealth `json:"queues,omitempty"`
+	Queues *QueueHealth `json:"queues,omitzero"`
 	// Unheard is a broker that this one does not hear, although others do. Nil: there is none.
-	Unheard *int32 `json:"unheard,omitempty"`
+	Unheard *int32 `json:"unheard,omitzero"`
 	// Partitions counts the partitions of all topics, even if the client may not describe them.
 	Partitions PartitionHealth `json:"partitions,omitzero"`
 	// Limits is nil if the broker has refused no request at a limit in the last minutes.
-	Limits *LimitHealth `json:"limits,omitempty"`
+	Limits *LimitHealth `json:"limits,omitzero"`
 	// Routing is nil if the broker knows no problem of exchanges or of AMQP clients.
-	Routing *RoutingHealth `json:"routing,omitempty"`
+	Routing *RoutingHealth `json:"routing,omitzero"`
 	// TLS is nil if the broker has no certificates.
-	TLS *TLSHealth `json:"tls,omitempty"`
+	TLS *TLSHealth `json:"tls,omitzero"`
 	// Unsynced names the topics whose records are acknowledged before an fsync, as in "a, b and 3 more".
 	Unsynced string `json:"unsynced,omitempty"`
 	// Kept is nil if the metadata explains every log in the broker's data directory.
-	Kept *KeptLogs `json:"kept_logs,omitempty"`
+	Kept *KeptLogs `json:"kept_logs,omitzero"`
 }
 
 // KeptLogs describes the logs that are not assigned to a broker, and of which it knows no deletion or move.
@@ -74,13 +75,13 @@ type Certificate struct {
 
 // RoutingHealth has the problems of AMQP. The lists cover the whole cluster, in sentences for people.
 type RoutingHealth struct {
-	Blocked  int      `json:"blocked,omitempty"`   // connections to this broker that wait for disk space
+	Blocked  int      `json:"blocked,omitzero"`    // connections to this broker that wait for disk space
 	Dormant  []string `json:"dormant,omitempty"`   // routes whose owner lacks a right
 	DeadEnds []string `json:"dead_ends,omitempty"` // dead-letter and alternate exchanges that lead to no queue
 	Ignored  []string `json:"ignored,omitempty"`   // arguments that change deliveries in RabbitMQ, and not here
 	Harmless []string `json:"harmless,omitempty"`  // the names of ignored arguments that only tune RabbitMQ
 	Overlaps []string `json:"overlaps,omitempty"`  // prefixes of virtual hosts that cover names of other hosts
-	More     int      `json:"more,omitempty"`      // problems that the lists leave out
+	More     int      `json:"more,omitzero"`       // problems that the lists leave out
 }
 
 // PartitionHealth counts the partitions of the cluster, including internal ones.
@@ -114,9 +115,9 @@ type QueueHealth struct {
 // package queue would. Limits, order and deduplication hold within a partition, so they may miss such
 // messages. A broker forgets the counts a day after the last one, and when it restarts.
 type Misplaced struct {
-	Keys    int64     `json:"keys,omitempty"`    // messages whose key belongs to another partition
-	IDs     int64     `json:"ids,omitempty"`     // messages without a key whose duplicates do
-	Keyless int64     `json:"keyless,omitempty"` // messages without a key that escape a limit
+	Keys    int64     `json:"keys,omitzero"`    // messages whose key belongs to another partition
+	IDs     int64     `json:"ids,omitzero"`     // messages without a key whose duplicates do
+	Keyless int64     `json:"keyless,omitzero"` // messages without a key that escape a limit
 	Last    time.Time `json:"last"`
 	Client  string    `json:"client,omitempty"` // the client id that sent the last one, as it wrote it
 }
@@ -130,15 +131,15 @@ type ArchiveHealth struct {
 
 	// Segments and Bytes are in the archive, and PendingBytes are due for it. They count the
 	// partitions that the broker leads.
-	Segments     int64 `json:"segments,omitempty"`
-	Bytes        int64 `json:"bytes,omitempty"`
-	PendingBytes int64 `json:"pending_bytes,omitempty"`
+	Segments     int64 `json:"segments,omitzero"`
+	Bytes        int64 `json:"bytes,omitzero"`
+	PendingBytes int64 `json:"pending_bytes,omitzero"`
 
 	// Timeline is the highest timeline of the archive that the broker knows. It is 0 if the broker
 	// has not read the archive, or its release has no timelines.
-	Timeline int `json:"timeline,omitempty"`
+	Timeline int `json:"timeline,omitzero"`
 	// Leased says that the broker may write to the archive.
-	Leased bool `json:"leased,omitempty"`
+	Leased bool `json:"leased,omitzero"`
 	// Copy is the reason why the broker is fenced: it only reads the archive until a promotion.
 	Copy string `json:"copy,omitempty"`
 	// Rival names the host and the directory of a process that has the lease of a fenced broker,
@@ -152,21 +153,21 @@ type ArchiveHealth struct {
 	// Notices are properties of the store that its operator should know.
 	Notices []string `json:"notices,omitempty"`
 
-	Backup          bool          `json:"backup,omitempty"` // without it the fields below are zero
-	BackupRetention time.Duration `json:"backup_retention_ns,omitempty"`
+	Backup          bool          `json:"backup,omitzero"` // without it the fields below are zero
+	BackupRetention time.Duration `json:"backup_retention_ns,omitzero"`
 	// BackupPoint is the last time for which the broker had proof that a restore to it has every
 	// partition of the cluster. BackupLag is its age; without a point, that of the broker's process.
 	BackupPoint time.Time     `json:"backup_point,omitzero"`
-	BackupLag   time.Duration `json:"backup_lag_ns,omitempty"`
+	BackupLag   time.Duration `json:"backup_lag_ns,omitzero"`
 	// BackupUnconfirmed says that the broker has no proof at present: it has just started, or the
 	// backup is getting new snapshots.
-	BackupUnconfirmed bool `json:"backup_unconfirmed,omitempty"`
+	BackupUnconfirmed bool `json:"backup_unconfirmed,omitzero"`
 	// BackupLacking names some of the partitions that keep the backup's point from advancing.
 	BackupLacking string `json:"backup_lacking,omitempty"`
 	// BackupWaiting counts the partitions and coordinator shards that wait for their first snapshot.
-	BackupWaiting int `json:"backup_waiting,omitempty"`
+	BackupWaiting int `json:"backup_waiting,omitzero"`
 	// BackupLoss is the controller's finding about the last 30 hours; nil if nothing is missing.
-	BackupLoss *BackupLoss `json:"backup_loss,omitempty"`
+	BackupLoss *BackupLoss `json:"backup_loss,omitzero"`
 }
 
 // BackupLoss describes the objects of the backup that the store has lost.
@@ -194,13 +195,13 @@ type Overruled struct {
 
 // Unguarded is the security that a broker has in its data, but does not enforce.
 type Unguarded struct {
-	ACLs  int `json:"acls,omitempty"`  // that it ignores
-	Users int `json:"users,omitempty"` // whose passwords it does not ask for
+	ACLs  int `json:"acls,omitzero"`  // that it ignores
+	Users int `json:"users,omitzero"` // whose passwords it does not ask for
 }
 
 // SetHealthTag adds tagged.Health.
 func SetHealthTag(tags *kmsg.Tags, h Health) error {
-	value, err := json.Marshal(h)
+	value, err := json.Marshal(h, jsonform.Stable)
 	if err != nil {
 		return fmt.Errorf("encode the health of node %d: %w", h.Node, err)
 	}
@@ -212,7 +213,7 @@ func SetHealthTag(tags *kmsg.Tags, h Health) error {
 func HealthTag(tags *kmsg.Tags) (h *Health) {
 	tags.Each(func(t uint32, value []byte) {
 		var found Health
-		if t == tagged.Health && json.Unmarshal(value, &found) == nil {
+		if t == tagged.Health && json.Unmarshal(value, &found, jsonform.Lenient) == nil {
 			h = &found
 		}
 	})

@@ -1,9 +1,10 @@
 package protocol
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/tagged"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,7 +15,7 @@ type OwnerProblem struct {
 	Kind        string `json:"kind"` // OwnerMissing, OwnerEnded or OwnerBlocked
 	Group       string `json:"group"`
 	Topic       string `json:"topic"`
-	Shared      bool   `json:"shared,omitempty"`       // it is a share group
+	Shared      bool   `json:"shared,omitzero"`        // it is a share group
 	DeadLetters string `json:"dead_letters,omitempty"` // the group's dead-letter topic
 	Reason      string `json:"reason,omitempty"`       // which right is lacking
 }
@@ -39,7 +40,7 @@ const (
 
 // SetOwnerProblemsTag adds tagged.OwnerProblems.
 func SetOwnerProblemsTag(tags *kmsg.Tags, problems []OwnerProblem) error {
-	value, err := json.Marshal(problems)
+	value, err := json.Marshal(problems, jsonform.Stable)
 	if err != nil {
 		return fmt.Errorf("encode the problems of owners: %w", err)
 	}
@@ -52,7 +53,7 @@ func SetOwnerProblemsTag(tags *kmsg.Tags, problems []OwnerProblem) error {
 func OwnerProblemsTag(tags *kmsg.Tags) (problems []OwnerProblem, ok bool) {
 	tags.Each(func(t uint32, value []byte) {
 		if t == tagged.OwnerProblems {
-			ok = json.Unmarshal(value, &problems) == nil
+			ok = json.Unmarshal(value, &problems, jsonform.Lenient) == nil
 		}
 	})
 	return problems, ok
@@ -60,7 +61,7 @@ func OwnerProblemsTag(tags *kmsg.Tags) (problems []OwnerProblem, ok bool) {
 
 // SetScheduleProblemsTag adds tagged.ScheduleProblems, if there are any.
 func SetScheduleProblemsTag(tags *kmsg.Tags, problems []ScheduleProblem) {
-	if value, err := json.Marshal(problems); err == nil && len(problems) > 0 { // strings cannot fail
+	if value, err := json.Marshal(problems, jsonform.Stable); err == nil && len(problems) > 0 { // strings cannot fail
 		tags.Set(tagged.ScheduleProblems, value)
 	}
 }
@@ -69,7 +70,7 @@ func SetScheduleProblemsTag(tags *kmsg.Tags, problems []ScheduleProblem) {
 // is malformed.
 func ScheduleProblemsTag(tags *kmsg.Tags) (problems []ScheduleProblem) {
 	tags.Each(func(t uint32, value []byte) {
-		if t == tagged.ScheduleProblems && json.Unmarshal(value, &problems) != nil {
+		if t == tagged.ScheduleProblems && json.Unmarshal(value, &problems, jsonform.Lenient) != nil {
 			problems = nil
 		}
 	})

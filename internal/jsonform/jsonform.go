@@ -15,6 +15,7 @@ var (
 		json.Deterministic(true), json.FormatNilSliceAsNull(true), json.FormatNilMapAsNull(true),
 		jsontext.EscapeForHTML(true), jsontext.EscapeForJS(true), jsontext.PreserveRawStrings(true),
 		jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
+		jsonv1.FormatDurationAsNano(true), jsonv1.FormatByteArrayAsArray(true),
 	)
 	// Lenient reads documents of people and of other programs. Names match in any case, the last of
 	// equal names counts, and invalid UTF-8 is replaced.

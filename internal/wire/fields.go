@@ -2,13 +2,14 @@ package wire
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 
 	"balsa/internal/invariant"
+	"balsa/internal/jsonform"
 )
 
 // Message is a value with a binary layout. Fields passes each field to f, in the order of the
@@ -156,11 +157,11 @@ func (f *Fields) JSON(v any) {
 	var b []byte
 	var err error
 	if !f.Reading() {
-		b, err = json.Marshal(v)
+		b, err = json.Marshal(v, jsonform.Stable)
 		invariant.Check(err == nil, "encode %T: %v", v, err)
 	}
 	if f.Rest(&b); f.Reading() {
-		if err := json.Unmarshal(b, v); err != nil {
+		if err := json.Unmarshal(b, v, jsonform.Lenient); err != nil {
 			f.Fail(err)
 		}
 	}

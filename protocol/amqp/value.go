@@ -1,11 +1,13 @@
 package amqp
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"math"
 	"reflect"
 	"strconv"
+
+	"balsa/internal/jsonform"
 )
 
 // Int returns the number in a value that is an integer. Clients choose the width as they like.
@@ -75,7 +77,7 @@ func appendJSON(b []byte, value any) []byte {
 	case Decimal:
 		value = float64(v.Value) / math.Pow10(int(v.Scale))
 	}
-	text, err := json.Marshal(value)
+	text, err := json.Marshal(value, jsonform.Stable)
 	if err != nil { // JSON has no NaN and no infinity
 		return strconv.AppendQuote(b, fmt.Sprint(value))
 	}

@@ -2,7 +2,7 @@ package queue
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/tagged"
 )
@@ -84,7 +85,7 @@ func (a alteration) resource() kmsg.IncrementalAlterConfigsRequestResource {
 		resource.Configs = append(resource.Configs, config)
 	}
 	if len(a.expected) > 0 {
-		value, _ := json.Marshal(a.expected) // strings cannot fail
+		value, _ := json.Marshal(a.expected, jsonform.Stable) // strings cannot fail
 		resource.UnknownTags.Set(tagged.Expected, value)
 	}
 	return resource

@@ -2,7 +2,7 @@ package queue
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/tagged"
@@ -194,7 +195,7 @@ func (q *Queues) deleteTopics(ctx context.Context, queues map[string]queueing.De
 	for _, name := range req.TopicNames {
 		t := kmsg.NewDeleteTopicsRequestTopic()
 		t.Topic = &name
-		groups, _ := json.Marshal(queues[name]) // strings cannot fail
+		groups, _ := json.Marshal(queues[name], jsonform.Stable) // strings cannot fail
 		t.UnknownTags.Set(tagged.Groups, groups)
 		req.Topics = append(req.Topics, t)
 	}

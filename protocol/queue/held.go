@@ -3,13 +3,14 @@ package queue
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol"
 	"balsa/protocol/rules/keylimit"
 	"balsa/protocol/tagged"
@@ -102,7 +103,7 @@ func (q *Queues) askLeaders(
 
 // reportIn returns the report in the tags of a partition. It is zero if the leader has sent none.
 func reportIn(tags *kmsg.Tags) (report keylimit.Report) {
-	if json.Unmarshal(protocol.BytesTag(tags, tagged.Report), &report) != nil {
+	if json.Unmarshal(protocol.BytesTag(tags, tagged.Report), &report, jsonform.Lenient) != nil {
 		return keylimit.Report{}
 	}
 	return report

@@ -3,7 +3,7 @@ package queue
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"math"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/tagged"
@@ -174,7 +175,7 @@ func (in *Inspector) runFrom(
 func (in *Inspector) ask(ctx context.Context, partition int32, from int64) (states queueing.States, _ error) {
 	query, err := json.Marshal(queueing.StateQuery{
 		Group: in.search.Group, From: from, Only: queueing.State(in.search.State),
-	})
+	}, jsonform.Stable)
 	if err != nil {
 		return states, err
 	}
@@ -189,7 +190,7 @@ func (in *Inspector) ask(ctx context.Context, partition int32, from int64) (stat
 	if !protocol.HasTag(&told, tagged.States) {
 		return in.withoutStates(ctx, partition, from)
 	}
-	err = json.Unmarshal(protocol.BytesTag(&told, tagged.States), &states)
+	err = json.Unmarshal(protocol.BytesTag(&told, tagged.States), &states, jsonform.Lenient)
 	return states, err
 }
 

@@ -2,7 +2,7 @@ package queue
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strconv"
@@ -197,14 +197,9 @@ func showRate(value string) string {
 
 // showFilter writes a filter policy with sorted names and without spaces.
 func showFilter(value string) string {
-	var policy any
-	decoder := json.NewDecoder(strings.NewReader(cmp.Or(value, everything)))
-	if decoder.UseNumber(); decoder.Decode(&policy) != nil {
+	policy := jsontext.Value(cmp.Or(value, everything))
+	if policy.Format(jsontext.ReorderRawObjects(true)) != nil {
 		return value
 	}
-	var sorted strings.Builder
-	encoder := json.NewEncoder(&sorted)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(policy) // it was JSON
-	return strings.TrimSpace(sorted.String())
+	return string(policy)
 }

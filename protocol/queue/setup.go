@@ -3,7 +3,7 @@ package queue
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/rules/keylimit"
@@ -116,7 +117,9 @@ func (q *Queues) configValues(ctx context.Context, kind kmsg.ConfigResourceType,
 		if err := kafkaerr.FromCode(resource.ErrorCode, resource.ErrorMessage); err != nil {
 			return configValues{}, fmt.Errorf("read the configs of %s: %w", name, err)
 		}
-		_ = json.Unmarshal(protocol.BytesTag(&resource.UnknownTags, tagged.Origins), &v.origins) // it may be missing
+		_ = json.Unmarshal(
+			protocol.BytesTag(&resource.UnknownTags, tagged.Origins), &v.origins, jsonform.Lenient,
+		) // it may be missing
 		for _, c := range resource.Configs {
 			if c.Value != nil {
 				v.all[c.Name], v.sources[c.Name] = *c.Value, c.Source

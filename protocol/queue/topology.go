@@ -2,12 +2,13 @@ package queue
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/tagged"
@@ -98,7 +99,7 @@ func (q *Queues) someSenders(ctx context.Context, topics []string) (groups []str
 	}
 	for _, t := range resp.Topics {
 		var sources queueing.Sources
-		if json.Unmarshal(protocol.BytesTag(&t.UnknownTags, tagged.Sources), &sources) == nil {
+		if json.Unmarshal(protocol.BytesTag(&t.UnknownTags, tagged.Sources), &sources, jsonform.Lenient) == nil {
 			groups = slices.Concat(groups, sources.Queues, sources.Groups)
 		}
 	}

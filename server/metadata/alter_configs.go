@@ -1,7 +1,7 @@
 package metadata
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/distinct"
+	"balsa/internal/jsonform"
 	"balsa/protocol"
 	"balsa/protocol/rules/mirroring"
 	"balsa/protocol/tagged"
@@ -220,7 +221,7 @@ func (r *resource) checkExpected(tags *kmsg.Tags) *failure {
 		return nil
 	}
 	var expected map[string]string
-	if json.Unmarshal(value, &expected) != nil || r.scope != ScopeTopic && r.scope != ScopeGroup {
+	if json.Unmarshal(value, &expected, jsonform.Lenient) != nil || r.scope != ScopeTopic && r.scope != ScopeGroup {
 		return failf(kerr.InvalidRequest, "Expected configs must be a JSON object, for a topic or a group.")
 	}
 	for _, name := range sortedKeys(expected) {

@@ -1,7 +1,8 @@
 package metadata
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"math"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/human"
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/bounds"
 	"balsa/protocol/rules/filter"
 )
@@ -225,8 +227,8 @@ func filterPolicy(value string) error {
 
 // jsonObject accepts an empty value or a JSON object.
 func jsonObject(value string) error {
-	var object map[string]json.RawMessage
-	if value != "" && (json.Unmarshal([]byte(value), &object) != nil || object == nil) {
+	var object map[string]jsontext.Value
+	if value != "" && (json.Unmarshal([]byte(value), &object, jsonform.Lenient) != nil || object == nil) {
 		return fmt.Errorf("it must be a JSON object")
 	}
 	return nil

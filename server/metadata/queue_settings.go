@@ -1,13 +1,14 @@
 package metadata
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/routing"
 	"balsa/protocol/tagged"
@@ -157,6 +158,6 @@ func (img *Image) addOrigins(answer *kmsg.DescribeConfigsResponseResource) {
 			origins[s.Config] = img.Routing.Origin(img.resourceOf(q, s).set, q, s)
 		}
 	}
-	value, _ := json.Marshal(origins) // strings cannot fail
+	value, _ := json.Marshal(origins, jsonform.Stable) // strings cannot fail
 	answer.UnknownTags.Set(tagged.Origins, value)
 }

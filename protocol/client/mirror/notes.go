@@ -21,10 +21,10 @@ const NotesGroup = mirroring.NotesGroup
 
 // note is the metadata of the group's offset in partition 0. Its times are in ms since 1970, or 0.
 type note struct {
-	Complete int64 `json:"complete,omitempty"` // the copy has all records that the source had then
-	Offsets  int64 `json:"offsets,omitempty"`  // the same for the groups' offsets
-	SafeFrom int64 `json:"safeFrom,omitempty"` // the copy was complete or empty then
-	Safe     int64 `json:"safe,omitempty"`     // until then the source keeps the tombstones that the copy needs
+	Complete int64 `json:"complete,omitzero"` // the copy has all records that the source had then
+	Offsets  int64 `json:"offsets,omitzero"`  // the same for the groups' offsets
+	SafeFrom int64 `json:"safeFrom,omitzero"` // the copy was complete or empty then
+	Safe     int64 `json:"safe,omitzero"`     // until then the source keeps the tombstones that the copy needs
 
 	loaded bool
 }

@@ -2,16 +2,19 @@ package filter
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
 	"time"
+
+	"balsa/internal/jsonform"
 )
 
 // add compiles an item of a list into f.
-func (p *parser) add(f *field, item json.RawMessage) error {
+func (p *parser) add(f *field, item jsontext.Value) error {
 	if string(item) == "null" {
 		f.null = true
 		return p.count()
@@ -35,7 +38,7 @@ func (p *parser) add(f *field, item json.RawMessage) error {
 	}
 	if name == "exists" {
 		var exists bool
-		if json.Unmarshal(operand, &exists) != nil {
+		if json.Unmarshal(operand, &exists, jsonform.Lenient) != nil {
 			return fmt.Errorf("exists needs true or false, not %s", shorten(operand))
 		}
 		if exists {
@@ -51,13 +54,13 @@ func (p *parser) add(f *field, item json.RawMessage) error {
 
 // scalar compiles a JSON value that a header must have: as a text, or as a condition if it is a
 // number.
-func (p *parser) scalar(item json.RawMessage) (text string, holds condition, err error) {
+func (p *parser) scalar(item jsontext.Value) (text string, holds condition, err error) {
 	if err := p.count(); err != nil {
 		return "", nil, err
 	}
 	switch first := item[0]; {
 	case first == '"':
-		err = json.Unmarshal(item, &text)
+		err = json.Unmarshal(item, &text, jsonform.Lenient)
 		return text, nil, err
 	case first == 't' || first == 'f':
 		return string(item), nil, nil
@@ -73,9 +76,9 @@ func (p *parser) scalar(item json.RawMessage) (text string, holds condition, err
 }
 
 // operator returns the only name in a JSON object, and its value.
-func operator(item json.RawMessage) (name string, operand json.RawMessage, err error) {
-	var object map[string]json.RawMessage
-	if err := json.Unmarshal(item, &object); err != nil || len(object) != 1 {
+func operator(item jsontext.Value) (name string, operand jsontext.Value, err error) {
+	var object map[string]jsontext.Value
+	if err := json.Unmarshal(item, &object, jsonform.Lenient); err != nil || len(object) != 1 {
 		return "", nil, fmt.Errorf(`a condition has one name, such as {"prefix": "a"}: %s`, shorten(item))
 	}
 	for name, operand = range object { // there is only one
@@ -83,7 +86,7 @@ func operator(item json.RawMessage) (name string, operand json.RawMessage, err e
 	return name, operand, nil
 }
 
-func (p *parser) condition(name string, operand json.RawMessage) (condition, error) {
+func (p *parser) condition(name string, operand jsontext.Value) (condition, error) {
 	switch name {
 	case "anything-but":
 		return p.anythingBut(operand)
@@ -94,12 +97,12 @@ func (p *parser) condition(name string, operand json.RawMessage) (condition, err
 }
 
 // textual compiles the conditions whose operand is a text.
-func (p *parser) textual(name string, operand json.RawMessage) (condition, error) {
+func (p *parser) textual(name string, operand jsontext.Value) (condition, error) {
 	if err := p.count(); err != nil {
 		return nil, err
 	}
 	var text string
-	notText := json.Unmarshal(operand, &text) != nil || operand[0] != '"'
+	notText := json.Unmarshal(operand, &text, jsonform.Lenient) != nil || operand[0] != '"'
 	want := []byte(text)
 	p.cost.fixed += copyCost * time.Duration(len(text))
 	var holds condition
@@ -141,7 +144,7 @@ func (p *parser) textual(name string, operand json.RawMessage) (condition, error
 }
 
 // anythingBut compiles the opposite of texts, numbers, or one condition with a text.
-func (p *parser) anythingBut(operand json.RawMessage) (condition, error) {
+func (p *parser) anythingBut(operand jsontext.Value) (condition, error) {
 	if operand[0] == '{' {
 		name, operand, err := operator(operand)
 		if err != nil {
@@ -150,9 +153,9 @@ func (p *parser) anythingBut(operand json.RawMessage) (condition, error) {
 		holds, err := p.textual(name, operand)
 		return func(value []byte) bool { return !holds(value) }, err
 	}
-	list := []json.RawMessage{operand}
+	list := []jsontext.Value{operand}
 	if operand[0] == '[' {
-		if err := json.Unmarshal(operand, &list); err != nil || len(list) == 0 {
+		if err := json.Unmarshal(operand, &list, jsonform.Lenient); err != nil || len(list) == 0 {
 			return nil, fmt.Errorf("anything-but needs at least one value")
 		}
 	}
@@ -172,10 +175,10 @@ func (p *parser) anythingBut(operand json.RawMessage) (condition, error) {
 }
 
 // numeric compiles a comparison such as ["=", 5] or a range such as [">", 0, "<=", 100].
-func (p *parser) numeric(operand json.RawMessage) (condition, error) {
+func (p *parser) numeric(operand jsontext.Value) (condition, error) {
 	wrong := fmt.Errorf(`numeric needs comparisons such as [">", 0, "<=", 100], not %s`, shorten(operand))
-	var list []json.RawMessage
-	if err := json.Unmarshal(operand, &list); err != nil || len(list) != 2 && len(list) != 4 {
+	var list []jsontext.Value
+	if err := json.Unmarshal(operand, &list, jsonform.Lenient); err != nil || len(list) != 2 && len(list) != 4 {
 		return nil, wrong
 	}
 	type comparison struct {
@@ -189,7 +192,8 @@ func (p *parser) numeric(operand json.RawMessage) (condition, error) {
 		}
 		var sign string
 		limit, ok := number(list[1])
-		if json.Unmarshal(list[0], &sign) != nil || !ok || !strings.Contains(" = < <= > >= ", " "+sign+" ") {
+		if json.Unmarshal(list[0], &sign, jsonform.Lenient) != nil || !ok ||
+			!strings.Contains(" = < <= > >= ", " "+sign+" ") {
 			return nil, wrong
 		}
 		comparisons = append(comparisons, comparison{

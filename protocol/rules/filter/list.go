@@ -2,10 +2,12 @@ package filter
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"slices"
 	"time"
 
+	"balsa/internal/jsonform"
 	"balsa/log/batch"
 	"balsa/protocol/rules/queueing"
 )
@@ -21,20 +23,20 @@ func (f *field) wantsHeader(done <-chan struct{}, r *batch.Record, value []byte)
 	if !mayBeList(value) {
 		return value == nil && f.null || f.wants(done, value)
 	}
-	var list []json.RawMessage
-	if json.Unmarshal(value, &list) != nil {
+	var list []jsontext.Value
+	if json.Unmarshal(value, &list, jsonform.Lenient) != nil {
 		return f.wants(done, value)
 	}
 	if _, exact := f.exact[string(value)]; exact || !f.isTyped(r) && f.wants(done, value) {
 		return true
 	}
-	return slices.ContainsFunc(list, func(element json.RawMessage) bool {
+	return slices.ContainsFunc(list, func(element jsontext.Value) bool {
 		var text string
 		switch element[0] {
 		case 'n':
 			return f.null
 		case '"':
-			return json.Unmarshal(element, &text) == nil && f.wants(done, []byte(text))
+			return json.Unmarshal(element, &text, jsonform.Lenient) == nil && f.wants(done, []byte(text))
 		}
 		return f.wants(done, element)
 	})

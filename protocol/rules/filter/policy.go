@@ -1,12 +1,14 @@
 package filter
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"balsa/internal/jsonform"
 	"balsa/log/batch"
 )
 
@@ -46,7 +48,7 @@ type condition func(value []byte) bool
 // Parse compiles a policy. The errors are for the person who wrote it.
 func Parse(text string) (*Policy, error) {
 	p := parser{}
-	return p.policy(json.RawMessage(text), 0)
+	return p.policy(jsontext.Value(text), 0)
 }
 
 // Matches says whether a record is wanted. It gives up when done is closed, and the result then means nothing.
@@ -115,9 +117,9 @@ type parser struct {
 	cost              cost // of the field that is being compiled
 }
 
-func (p *parser) policy(text json.RawMessage, depth int) (*Policy, error) {
-	var names map[string]json.RawMessage
-	if err := json.Unmarshal(text, &names); err != nil || names == nil {
+func (p *parser) policy(text jsontext.Value, depth int) (*Policy, error) {
+	var names map[string]jsontext.Value
+	if err := json.Unmarshal(text, &names, jsonform.Lenient); err != nil || names == nil {
 		return nil, fmt.Errorf(`a filter policy is a JSON object such as {"store": ["berlin", "rome"]}, not %s`, shorten(text))
 	}
 	if depth > MaxDepth {
@@ -148,9 +150,9 @@ func (p *parser) policy(text json.RawMessage, depth int) (*Policy, error) {
 	return compiled, nil
 }
 
-func (p *parser) alternatives(text json.RawMessage, depth int) ([]*Policy, error) {
-	var list []json.RawMessage
-	if err := json.Unmarshal(text, &list); err != nil || len(list) < 2 {
+func (p *parser) alternatives(text jsontext.Value, depth int) ([]*Policy, error) {
+	var list []jsontext.Value
+	if err := json.Unmarshal(text, &list, jsonform.Lenient); err != nil || len(list) < 2 {
 		return nil, fmt.Errorf("%s needs a list of at least two policies, not %s", or, shorten(text))
 	}
 	alternatives := make([]*Policy, len(list))
@@ -163,12 +165,12 @@ func (p *parser) alternatives(text json.RawMessage, depth int) ([]*Policy, error
 	return alternatives, nil
 }
 
-func (p *parser) field(name string, text json.RawMessage) (field, error) {
-	var list []json.RawMessage
-	if err := json.Unmarshal(text, &list); err != nil || len(list) == 0 {
+func (p *parser) field(name string, text jsontext.Value) (field, error) {
+	var list []jsontext.Value
+	if err := json.Unmarshal(text, &list, jsonform.Lenient); err != nil || len(list) == 0 {
 		return field{}, fmt.Errorf(`want a list of values such as ["berlin"], not %s`, shorten(text))
 	}
-	quoted, _ := json.Marshal(name) // a string cannot fail
+	quoted, _ := json.Marshal(name, jsonform.Stable) // a string cannot fail
 	f := field{name: name, exact: map[string]struct{}{}, typed: append(quoted, `:"String.Array"`...)}
 	p.cost = cost{}
 	for _, item := range list {

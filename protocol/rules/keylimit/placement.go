@@ -5,9 +5,9 @@ import "time"
 // Misplaced counts messages that their producers sent to another partition than balsa's senders
 // would. Limits, order and deduplication hold within a partition, so they may miss such messages.
 type Misplaced struct {
-	Keys    int64     `json:"keys,omitempty"`    // messages whose key belongs to another partition
-	IDs     int64     `json:"ids,omitempty"`     // messages without a key whose duplicates do
-	Keyless int64     `json:"keyless,omitempty"` // messages without a key that escape a limit
+	Keys    int64     `json:"keys,omitzero"`    // messages whose key belongs to another partition
+	IDs     int64     `json:"ids,omitzero"`     // messages without a key whose duplicates do
+	Keyless int64     `json:"keyless,omitzero"` // messages without a key that escape a limit
 	Last    time.Time `json:"last"`
 	Client  string    `json:"client,omitempty"` // the client id that sent the last one
 }

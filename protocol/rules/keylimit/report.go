@@ -1,6 +1,10 @@
 package keylimit
 
-import "encoding/json"
+import (
+	"encoding/json/v2"
+
+	"balsa/internal/jsonform"
+)
 
 // Reason says why the messages of a key wait although they are due.
 type Reason string
@@ -20,26 +24,26 @@ type Report struct {
 	// Keys has the keys with most of these messages, the largest first.
 	Keys []HeldKey `json:"keys,omitempty"`
 	// High and Low count the waiting messages with these priorities.
-	High int64 `json:"high,omitempty"`
-	Low  int64 `json:"low,omitempty"`
+	High int64 `json:"high,omitzero"`
+	Low  int64 `json:"low,omitzero"`
 	// Full means that the index is at its limit: later messages wait until earlier ones are done.
-	Full bool `json:"full,omitempty"`
+	Full bool `json:"full,omitzero"`
 	// Paused means that the leader knows of a pause of the group.
-	Paused bool `json:"paused,omitempty"`
+	Paused bool `json:"paused,omitzero"`
 	// Reserved means that an exclusive or single active consumer of AMQP has the group to itself.
-	Reserved bool `json:"reserved,omitempty"`
+	Reserved bool `json:"reserved,omitzero"`
 	// DueSince says since when the oldest message that is not done has been due, in ms since 1970.
 	// It is -1 if none is due, and 0 if the broker does not tell.
-	DueSince int64 `json:"due_since,omitempty"`
+	DueSince int64 `json:"due_since,omitzero"`
 	// Misplaced is about the partition, for all its groups. It is nil if there are no such messages.
-	Misplaced *Misplaced `json:"misplaced,omitempty"`
+	Misplaced *Misplaced `json:"misplaced,omitzero"`
 	// Overflow is the value of queue.overflow if the group is at the limit of length.
 	Overflow string `json:"overflow,omitempty"`
 }
 
 // JSON returns the report as brokers send it.
 func (r *Report) JSON() []byte {
-	text, _ := json.Marshal(r) // numbers and bytes cannot fail
+	text, _ := json.Marshal(r, jsonform.Stable) // numbers and bytes cannot fail
 	return text
 }
 
@@ -50,9 +54,9 @@ type HeldKey struct {
 	Waiting  int64  `json:"waiting"`
 	InFlight int    `json:"in_flight"`
 	// MaxInFlight is set for ByInFlight, and Rate for ByRate.
-	MaxInFlight int    `json:"max_in_flight,omitempty"`
+	MaxInFlight int    `json:"max_in_flight,omitzero"`
 	Rate        string `json:"rate,omitempty"`
 	// Until is when the rate or the delay of the earlier message lets the next one go, in ms since
 	// 1970. It is 0 if the key waits for a worker.
-	Until int64 `json:"until,omitempty"`
+	Until int64 `json:"until,omitzero"`
 }

@@ -9,12 +9,13 @@
 package mirroring
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/internal/wire"
 	"balsa/log/batch"
 	"balsa/protocol"
@@ -46,7 +47,7 @@ const maxSource = 1024
 
 // Config returns the value of ConfigSource.
 func (s Source) Config() string {
-	text, _ := json.Marshal(s) //nolint:errchkjson // strings and a number
+	text, _ := json.Marshal(s, jsonform.Stable) //nolint:errchkjson // strings and a number
 	return string(text)
 }
 
@@ -55,7 +56,7 @@ func ParseSource(value string) (s Source, err error) {
 	if len(value) > maxSource {
 		return s, fmt.Errorf("it has %d bytes, at most %d are allowed", len(value), maxSource)
 	}
-	if err := json.Unmarshal([]byte(value), &s); err != nil {
+	if err := json.Unmarshal([]byte(value), &s, jsonform.Lenient); err != nil {
 		return s, fmt.Errorf("it is set by `balsa mirror run`: %w", err)
 	}
 	if s.Cluster == "" {
@@ -68,19 +69,19 @@ func ParseSource(value string) (s Source, err error) {
 type Topic struct {
 	Source
 
-	Promoted int64 `json:"promoted,omitempty"` // ms since 1970; 0: it is still a mirror
+	Promoted int64 `json:"promoted,omitzero"` // ms since 1970; 0: it is still a mirror
 }
 
 // SetTopic adds t to a topic of a Metadata response.
 func SetTopic(tags *kmsg.Tags, t Topic) {
-	text, _ := json.Marshal(t) //nolint:errchkjson // strings and numbers
+	text, _ := json.Marshal(t, jsonform.Stable) //nolint:errchkjson // strings and numbers
 	tags.Set(tagged.Mirror, text)
 }
 
 // TopicOf reads a topic of a Metadata response. It returns nil if the topic never was a mirror.
 func TopicOf(tags *kmsg.Tags) *Topic {
 	var t Topic
-	if json.Unmarshal(protocol.BytesTag(tags, tagged.Mirror), &t) != nil {
+	if json.Unmarshal(protocol.BytesTag(tags, tagged.Mirror), &t, jsonform.Lenient) != nil {
 		return nil
 	}
 	return &t

@@ -2,13 +2,14 @@
 package nodestate
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/human"
+	"balsa/internal/jsonform"
 	"balsa/protocol/tagged"
 )
 
@@ -119,13 +120,13 @@ func ClockProblem(node int32, ahead time.Duration) string {
 type State struct {
 	Disk Condition `json:"disk,omitempty"`
 	// Demoted says that an operator keeps leaderships off the node.
-	Demoted bool `json:"demoted,omitempty"`
+	Demoted bool `json:"demoted,omitzero"`
 	// LeadsFrom is when a node that has failed repeatedly gets its leaderships back.
 	LeadsFrom time.Time `json:"leads_from,omitzero"`
 	// DownSince is when the broker noticed that the node is down. DownEarlier says that the broker has
 	// not seen the node since its own start.
 	DownSince   time.Time `json:"down_since,omitzero"`
-	DownEarlier bool      `json:"down_earlier,omitempty"`
+	DownEarlier bool      `json:"down_earlier,omitzero"`
 }
 
 // DemoteConfig is the dynamic broker config that keeps leaderships off a node while it is "true".
@@ -154,7 +155,7 @@ func (s State) Public() State {
 
 // Tag adds the state to a broker of a DescribeCluster response.
 func (s State) Tag(tags *kmsg.Tags) {
-	if value, err := json.Marshal(s); err == nil && s != (State{}) {
+	if value, err := json.Marshal(s, jsonform.Stable); err == nil && s != (State{}) {
 		tags.Set(tagged.NodeState, value)
 	}
 }
@@ -162,7 +163,7 @@ func (s State) Tag(tags *kmsg.Tags) {
 // FromTags is the inverse of Tag.
 func FromTags(tags *kmsg.Tags) (s State) {
 	tags.Each(func(tag uint32, value []byte) {
-		if tag == tagged.NodeState && json.Unmarshal(value, &s) != nil {
+		if tag == tagged.NodeState && json.Unmarshal(value, &s, jsonform.Lenient) != nil {
 			s = State{}
 		}
 	})

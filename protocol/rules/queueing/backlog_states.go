@@ -33,8 +33,8 @@ type StateRun struct {
 	Last  int64 `json:"last"`
 	State State `json:"state"`
 	// Until is the end of the delay or of the visibility timeout, in ms since 1970.
-	Until      int64  `json:"until,omitempty"`
-	Deliveries int    `json:"deliveries,omitempty"`
+	Until      int64  `json:"until,omitzero"`
+	Deliveries int    `json:"deliveries,omitzero"`
 	Holder     string `json:"holder,omitempty"` // the worker that has the messages in flight
 	Error      string `json:"error,omitempty"`  // the last one that a worker has reported
 }

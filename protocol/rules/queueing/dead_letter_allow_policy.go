@@ -1,10 +1,12 @@
 package queueing
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 	"strings"
+
+	"balsa/internal/jsonform"
 )
 
 const (
@@ -36,7 +38,7 @@ func ParseAllowPolicy(value string) (AllowPolicy, error) {
 	if value == "" {
 		return policy, nil
 	}
-	err := json.Unmarshal([]byte(value), &policy)
+	err := json.Unmarshal([]byte(value), &policy, jsonform.Lenient)
 	named := policy.Permission == byQueue
 	known := named || policy.Permission == allowAll || policy.Permission == denyAll
 	if err != nil || !known || named != (len(policy.Sources) > 0) || len(policy.Sources) > maxAllowedSources {
@@ -52,7 +54,7 @@ func AllowPolicyOf(configs map[string]string) AllowPolicy {
 		Attributes map[string]string `json:"attributes"`
 	}
 	if text := configs[ExtrasConfig]; text != "" {
-		_ = json.Unmarshal([]byte(text), &extras) // any client can set the config, so it may have another form
+		_ = json.Unmarshal([]byte(text), &extras, jsonform.Partial) // any client can set it, in any form
 	}
 	policy, _ := ParseAllowPolicy(extras.Attributes[AllowAttribute])
 	return policy

@@ -8,5 +8,5 @@ const MaxSources = 20
 type Sources struct {
 	Queues []string `json:"queues,omitempty"` // groups that have the name of their queue
 	Groups []string `json:"groups,omitempty"` // other groups
-	More   bool     `json:"more,omitempty"`   // there are more than MaxSources
+	More   bool     `json:"more,omitzero"`    // there are more than MaxSources
 }

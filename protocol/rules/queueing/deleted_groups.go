@@ -1,6 +1,10 @@
 package queueing
 
-import "encoding/json"
+import (
+	"encoding/json/v2"
+
+	"balsa/internal/jsonform"
+)
 
 // DeletedGroups names the groups of a queue that is being deleted. The metadata does not know them.
 type DeletedGroups struct {
@@ -10,7 +14,7 @@ type DeletedGroups struct {
 
 // ParseDeletedGroups reads the value of tagged.Groups. It is empty if that is missing or malformed.
 func ParseDeletedGroups(value []byte) (g DeletedGroups) {
-	if json.Unmarshal(value, &g) != nil {
+	if json.Unmarshal(value, &g, jsonform.Lenient) != nil {
 		return DeletedGroups{}
 	}
 	return g

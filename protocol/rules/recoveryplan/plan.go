@@ -9,9 +9,9 @@ import (
 // Request asks a node to recover the groups that have lost their majority.
 type Request struct {
 	Lost    []int32 `json:"lost,omitempty"` // must name each node that does not answer
-	Execute bool    `json:"execute,omitempty"`
+	Execute bool    `json:"execute,omitzero"`
 	// Empty lets partitions without a usable replica begin again at offset 0. Coordinator shards always do.
-	Empty bool `json:"empty,omitempty"`
+	Empty bool `json:"empty,omitzero"`
 }
 
 // Plan says what a recovery does, or has done. Its JSON is the output of the command.
@@ -56,7 +56,7 @@ const (
 type Partition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	Internal  bool   `json:"internal,omitempty"`
+	Internal  bool   `json:"internal,omitzero"`
 	Action    Action `json:"action"`
 	Node      int32  `json:"node"` // that leads it afterwards; -1 if it is stranded
 	// End is the offset of the first record that may be missing.

@@ -1,6 +1,6 @@
 package registering
 
-import "encoding/json"
+import "encoding/json/jsontext"
 
 // Reference names a version of a subject that a schema uses.
 type Reference struct {
@@ -11,16 +11,16 @@ type Reference struct {
 
 // Schema is the object of Confluent's API, for requests and answers. Each call uses some of the fields.
 type Schema struct {
-	Subject    string          `json:"subject,omitempty"`
-	Version    int32           `json:"version,omitzero"`
-	ID         int32           `json:"id,omitzero"`
-	GUID       string          `json:"guid,omitempty"`
-	Type       string          `json:"schemaType,omitempty"` // empty: AVRO
-	References []Reference     `json:"references,omitempty"`
-	Metadata   json.RawMessage `json:"metadata,omitempty"`
-	RuleSet    json.RawMessage `json:"ruleSet,omitempty"`
-	Schema     string          `json:"schema,omitempty"`
-	Deleted    bool            `json:"deleted,omitzero"`
+	Subject    string         `json:"subject,omitempty"`
+	Version    int32          `json:"version,omitzero"`
+	ID         int32          `json:"id,omitzero"`
+	GUID       string         `json:"guid,omitempty"`
+	Type       string         `json:"schemaType,omitempty"` // empty: AVRO
+	References []Reference    `json:"references,omitempty"`
+	Metadata   jsontext.Value `json:"metadata,omitempty"`
+	RuleSet    jsontext.Value `json:"ruleSet,omitempty"`
+	Schema     string         `json:"schema,omitempty"`
+	Deleted    bool           `json:"deleted,omitzero"`
 }
 
 // AcceptsUnknown is the header by which a client says that it ignores unknown fields. Older clients for Java

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"unicode"
 
-	iradix "github.com/hashicorp/go-immutable-radix"
+	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
 // policyIndex finds the few policies of a virtual host that can match a name, by a text that each
@@ -23,7 +23,7 @@ type policyIndex struct {
 }
 
 // renewIndex replaces the index of a policy's host, whose number of policies has grown by n.
-func renewIndex(txn *iradix.Txn, p *Policy, n int) {
+func renewIndex(txn *iradix.Txn[any], p *Policy, n int) {
 	k := newKey(indexKind, p.Name.VHost)
 	if before, ok := txn.Get(k); ok {
 		n += before.(*policyIndex).policies

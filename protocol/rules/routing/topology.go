@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	iradix "github.com/hashicorp/go-immutable-radix"
+	iradix "github.com/hashicorp/go-immutable-radix/v2"
 
 	"balsa/internal/wire"
 	"balsa/protocol/acl"
@@ -15,7 +15,7 @@ import (
 // Topology has the exchanges, bindings, declared queues, consumers and policies of a cluster. It is
 // immutable, and a change shares nearly all memory with its predecessor. The zero value is empty. Two
 // topologies that are == have the same entries.
-type Topology struct{ tree *iradix.Tree }
+type Topology struct{ tree *iradix.Tree[any] }
 
 // Change adds, replaces or removes an entry.
 type Change struct {
@@ -26,7 +26,7 @@ type Change struct {
 // Apply returns the topology after a change.
 func (t Topology) Apply(c Change) Topology {
 	if t.tree == nil {
-		t.tree = iradix.New()
+		t.tree = iradix.New[any]()
 	}
 	if p, ok := c.Entry.(*Policy); ok {
 		c.Entry = edited(p, func(p *Policy) { p.pattern = newPattern(p.Pattern) })
@@ -78,7 +78,7 @@ func sizeOf(e Entry) Size {
 	return Size{bounds.Caller(e.owner().User), int64(bytes)}
 }
 
-func addSize(txn *iradix.Txn, e Entry, sign int64) {
+func addSize(txn *iradix.Txn[any], e Entry, sign int64) {
 	size := sizeOf(e)
 	size.Bytes *= sign
 	k := newKey(sizeKind, size.User)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	iradix "github.com/hashicorp/go-immutable-radix"
+	iradix "github.com/hashicorp/go-immutable-radix/v2"
 
 	"balsa/protocol/amqp"
 )
@@ -102,7 +102,7 @@ type host struct {
 	entries int
 }
 
-func countInHost(txn *iradix.Txn, e Entry, n int) {
+func countInHost(txn *iradix.Txn[any], e Entry, n int) {
 	h := host{name: nameOf(e).Sibling("")}
 	if h.name.VHost == DefaultVHost {
 		return

@@ -9,16 +9,17 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/queueing"
 )
 
@@ -42,7 +43,7 @@ type Definition struct {
 	Value    string            `json:"value"`
 	Headers  map[string]string `json:"headers,omitempty"`
 	// SkipOverlap skips a tick while the message of the last tick is not done.
-	SkipOverlap bool `json:"skip_overlap,omitempty"`
+	SkipOverlap bool `json:"skip_overlap,omitzero"`
 }
 
 // Stored is the value of a schedule's config. The controller sets Created, Since and Partition, and
@@ -50,15 +51,15 @@ type Definition struct {
 type Stored struct {
 	Definition
 
-	Paused bool `json:"paused,omitempty"`
+	Paused bool `json:"paused,omitzero"`
 	// Created is the version of the metadata at the creation. It tells a schedule from an earlier
 	// one of the same name.
-	Created uint64 `json:"created,omitempty"`
+	Created uint64 `json:"created,omitzero"`
 	// Since is the time of the creation, of the last resumption, or of the last change to Cron or
 	// Timezone. Only later ticks are sent.
 	Since time.Time `json:"since,omitzero"`
 	// Partition gets the messages. It never changes, because it remembers the last tick.
-	Partition int32 `json:"partition,omitempty"`
+	Partition int32 `json:"partition,omitzero"`
 }
 
 // The values that pause and resume a schedule, and leave the rest of it as it is.
@@ -69,7 +70,7 @@ const (
 
 // Read decodes a config from the metadata. It skips fields of later releases.
 func Read(value string) (s Stored, err error) {
-	err = json.Unmarshal([]byte(value), &s)
+	err = json.Unmarshal([]byte(value), &s, jsonform.Lenient)
 	return s, err
 }
 
@@ -90,12 +91,7 @@ func ParseRequest(value string) (Request, error) {
 		Paused  *bool  `json:"paused"`
 		Message string `json:"message"` // the name of Value in the configuration file
 	}
-	d := json.NewDecoder(strings.NewReader(value))
-	d.DisallowUnknownFields()
-	err := d.Decode(&sent)
-	if _, end := d.Token(); err == nil && !errors.Is(end, io.EOF) {
-		err = errors.New("text follows the object")
-	}
+	err := json.Unmarshal([]byte(value), &sent, jsonform.Lenient, json.RejectUnknownMembers(true))
 	if err == nil && sent.Message != "" && sent.Value != "" {
 		err = errors.New("message is another name of value, and both are given")
 	}
@@ -109,11 +105,8 @@ func ParseRequest(value string) (Request, error) {
 
 // String returns the value of the config.
 func (s *Stored) String() string {
-	var text strings.Builder
-	e := json.NewEncoder(&text)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(s) // it fails only for a year beyond 9999
-	return strings.TrimSpace(text.String())
+	text, _ := json.Marshal(s, jsonform.Stable, jsontext.EscapeForHTML(false)) // it fails only for a year beyond 9999
+	return string(text)
 }
 
 // Equal says whether two definitions are the same.

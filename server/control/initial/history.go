@@ -1,12 +1,13 @@
 package initial
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"io/fs"
 	"path/filepath"
 	"slices"
 
+	"balsa/internal/jsonform"
 	"balsa/internal/safetext"
 	"balsa/protocol/rules/schedule"
 	"balsa/server/metadata"
@@ -38,7 +39,7 @@ type configured struct {
 type historyEntry struct {
 	configured
 
-	Created uint64 `json:"created,omitempty"` // of a schedule: see schedule.Stored
+	Created uint64 `json:"created,omitzero"` // of a schedule: see schedule.Stored
 }
 
 // history is the content of historyFile.
@@ -81,7 +82,7 @@ func lookUp(image *metadata.Image, c configured) (historyEntry, bool) {
 func (s *startup) readHistory() (h history) {
 	content, err := s.FS.ReadFile(filepath.Join(s.DataDir, historyFile))
 	if err == nil {
-		err = json.Unmarshal(content, &h)
+		err = json.Unmarshal(content, &h, jsonform.Lenient)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.Logger.Warn("cannot read what the configuration named at the last start", "file", historyFile, "err", err)
@@ -101,7 +102,7 @@ func (s *startup) writeHistory() {
 	if slices.Equal(next, s.history) {
 		return
 	}
-	content, _ := json.Marshal(next) // texts and numbers cannot fail
+	content, _ := json.Marshal(next, jsonform.Stable) // texts and numbers cannot fail
 	if err := platform.ReplaceFile(s.FS, filepath.Join(s.DataDir, historyFile), content); err != nil {
 		s.Logger.Warn("cannot note what the configuration names", "err", err)
 	}

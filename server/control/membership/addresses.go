@@ -2,7 +2,7 @@ package membership
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"balsa/internal/jsonform"
 	"balsa/raft"
 	"balsa/server/metadata"
 )
@@ -40,7 +41,7 @@ func (n *Node) loadAddresses() {
 	var saved savedAddresses
 	b, err := n.fs.ReadFile(path)
 	if err == nil {
-		err = json.Unmarshal(b, &saved)
+		err = json.Unmarshal(b, &saved, jsonform.Lenient)
 	}
 	switch own := n.identity.ClusterID; {
 	case err != nil:

@@ -1,10 +1,11 @@
 package membership
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"log/slog"
 	"path/filepath"
 
+	"balsa/internal/jsonform"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/auth/clusterca"
@@ -16,7 +17,10 @@ import (
 // node's data directory tells its id and whether it is secure, if the command can read that. It changes no file.
 func Credentials(fs vfs.FS, c config.Config) (raft.NodeID, *peer.TLS, error) {
 	var id identity
-	if b, err := fs.ReadFile(filepath.Join(c.DataDir, identityFile)); err == nil && json.Unmarshal(b, &id) == nil {
+	if b, err := fs.ReadFile(
+		filepath.Join(c.DataDir, identityFile),
+	); err == nil &&
+		json.Unmarshal(b, &id, jsonform.Lenient) == nil {
 		c.NodeID = int32(id.NodeID)
 	}
 	secure := SecureNode{dir: clusterca.In(c.DataDir)}

@@ -2,12 +2,13 @@ package membership
 
 import (
 	"crypto/rand"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
+	"balsa/internal/jsonform"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/partition"
@@ -92,7 +93,7 @@ func assignDataDir(fs vfs.FS, dir string, node raft.NodeID, joins, hasPeers bool
 	if err != nil {
 		return id, fmt.Errorf("read %s: %w", path, err)
 	}
-	if err := json.Unmarshal(b, &id); err != nil {
+	if err := json.Unmarshal(b, &id, jsonform.Lenient); err != nil {
 		return id, fmt.Errorf("%s is damaged (%q): %w", path, b, err)
 	}
 	if id.Version != identityVersion {
@@ -129,7 +130,7 @@ func writeIdentity(fs vfs.FS, dir string, id identity) error {
 // writeJSON replaces a file atomically and durably.
 func writeJSON(fs vfs.FS, dir, name string, content any) error {
 	path := filepath.Join(dir, name)
-	b, err := json.Marshal(content)
+	b, err := json.Marshal(content, jsonform.Stable)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}

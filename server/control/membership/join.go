@@ -43,9 +43,9 @@ type joinRequest struct {
 	PeerAddress string      `json:"peer_address"`
 	ClusterID   string      `json:"cluster_id,omitempty"` // of the broker's data; empty if it has none
 	// Ask is set if the broker only asks whether it is registered.
-	Ask bool `json:"ask,omitempty"`
+	Ask bool `json:"ask,omitzero"`
 	// Forwarded is set if a broker passed the request on to the leader.
-	Forwarded bool `json:"forwarded,omitempty"`
+	Forwarded bool `json:"forwarded,omitzero"`
 }
 
 type joinAnswer struct {
@@ -54,20 +54,20 @@ type joinAnswer struct {
 	Registered bool                   `json:"registered"` // now or in the past: either way it may have voted
 	Peers      map[raft.NodeID]string `json:"peers"`      // addresses of the brokers' peer listeners
 	// Led says that the cluster's metadata has a leader. It is only sent in answer to Ask.
-	Led bool `json:"led,omitempty"`
+	Led bool `json:"led,omitzero"`
 	// Starting says that the broker has no metadata yet. It has only noted the address of the caller.
-	Starting bool `json:"starting,omitempty"`
+	Starting bool `json:"starting,omitzero"`
 	// Newcomer says that the cluster runs, and that the broker is none of its founders or members. It is
 	// only sent in answer to Ask.
-	Newcomer bool `json:"newcomer,omitempty"`
+	Newcomer bool `json:"newcomer,omitzero"`
 	// NeedsRestore says that the broker has partitions that only its part of a restore can bring back.
-	NeedsRestore bool `json:"needs_restore,omitempty"`
+	NeedsRestore bool `json:"needs_restore,omitzero"`
 	// Empty is the token of the broker's data directory while that waits for its founders. Founders has their
 	// tokens afterwards. Both are only sent in answer to Ask.
 	Empty    string `json:"empty,omitempty"`
 	Founders tokens `json:"founders,omitempty"`
 	// Unheard says that the broker hears no process of the caller's node. It is only sent in answer to Ask.
-	Unheard bool `json:"unheard,omitempty"`
+	Unheard bool `json:"unheard,omitzero"`
 	// Settings are those of the cluster. They are only sent in answer to Ask.
 	Settings metadata.Settings `json:"settings,omitempty"`
 }

@@ -1,10 +1,11 @@
 package membership
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"path/filepath"
 	"slices"
 
+	"balsa/internal/jsonform"
 	"balsa/log/vfs"
 	"balsa/raft"
 	"balsa/server/partition"
@@ -48,7 +49,8 @@ func (n *Node) SkippedRestore() bool { return n.identity.SkippedFor != "" }
 func SkippedFor(fsys vfs.FS, dir string) string {
 	var id identity
 	b, err := fsys.ReadFile(filepath.Join(dir, identityFile))
-	if err != nil || json.Unmarshal(b, &id) != nil || isUsed(fsys, filepath.Join(dir, partition.LogsDir)) {
+	if err != nil || json.Unmarshal(b, &id, jsonform.Lenient) != nil ||
+		isUsed(fsys, filepath.Join(dir, partition.LogsDir)) {
 		return ""
 	}
 	return id.SkippedFor

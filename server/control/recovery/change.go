@@ -19,8 +19,8 @@ type change struct {
 	Revivals []revival     `json:"revivals"`
 	Timeline int           `json:"timeline"` // the latest one of the archive
 	// Seen and Term are the arguments of raft.Group.Force. Seen is nil if the metadata has a majority.
-	Seen *raft.Standing `json:"seen,omitempty"`
-	Term uint64         `json:"term,omitempty"`
+	Seen *raft.Standing `json:"seen,omitzero"`
+	Term uint64         `json:"term,omitzero"`
 }
 
 // commit writes a change if this node leads the metadata, or is to do so by force. It returns the version

@@ -86,7 +86,7 @@ type revival struct {
 	Node  raft.NodeID   `json:"node"`
 	Seen  raft.Standing `json:"seen"`
 	End   int64         `json:"end"`
-	Empty bool          `json:"empty,omitempty"`
+	Empty bool          `json:"empty,omitzero"`
 	// Forked has the nodes that put their logs aside, see replicas.forked.
 	Forked []raft.NodeID `json:"forked,omitempty"`
 }

@@ -17,18 +17,18 @@ import (
 
 // step is an order to one node. Exactly one field is set.
 type step struct {
-	Ping   bool `json:"ping,omitempty"`
-	Survey bool `json:"survey,omitempty"`
+	Ping   bool `json:"ping,omitzero"`
+	Survey bool `json:"survey,omitzero"`
 	// Rejoin has the id of a refused data directory that is to join anew.
-	Rejoin  uint64   `json:"rejoin,omitempty"`
-	ShutOut *shutOut `json:"shut_out,omitempty"`
-	Change  *change  `json:"change,omitempty"`
+	Rejoin  uint64   `json:"rejoin,omitzero"`
+	ShutOut *shutOut `json:"shut_out,omitzero"`
+	Change  *change  `json:"change,omitzero"`
 	// Open waits until the node has opened its replicas for this version of the metadata.
-	Open uint64 `json:"open,omitempty"`
+	Open uint64 `json:"open,omitzero"`
 	// Clear empties the replicas of these groups that are unusable or forked.
-	Clear        *revivals `json:"clear,omitempty"`
-	Revive       *revivals `json:"revive,omitempty"`
-	LimitOffsets *revivals `json:"limit_offsets,omitempty"`
+	Clear        *revivals `json:"clear,omitzero"`
+	Revive       *revivals `json:"revive,omitzero"`
+	LimitOffsets *revivals `json:"limit_offsets,omitzero"`
 	// EndTransactions has the nodes that may coordinate transactions. They get Judge.
 	EndTransactions []raft.NodeID      `json:"end_transactions,omitempty"`
 	Judge           []verdict.Producer `json:"judge,omitempty"`
@@ -49,10 +49,10 @@ type revivals struct {
 
 // result is the answer to a step.
 type result struct {
-	Report   *report           `json:"report,omitempty"`
-	Version  uint64            `json:"version,omitempty"` // of the metadata after a change; 0: there was none
-	Led      []raft.GroupID    `json:"led,omitempty"`     // the groups in which the node has completed the step
-	Changes  int               `json:"changes,omitempty"`
+	Report   *report           `json:"report,omitzero"`
+	Version  uint64            `json:"version,omitzero"` // of the metadata after a change; 0: there was none
+	Led      []raft.GroupID    `json:"led,omitempty"`    // the groups in which the node has completed the step
+	Changes  int               `json:"changes,omitzero"`
 	Outcomes []verdict.Outcome `json:"outcomes,omitempty"` // in the order of step.Judge
 }
 

@@ -2,12 +2,13 @@ package handler
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol"
 	"balsa/protocol/rules/keylimit"
 	"balsa/protocol/tagged"
@@ -53,7 +54,7 @@ func hideKeys(t *kmsg.DescribeShareGroupOffsetsResponseGroupTopic, rights *acces
 			continue
 		}
 		var report keylimit.Report
-		_ = json.Unmarshal(value, &report) // a broker has written it
+		_ = json.Unmarshal(value, &report, jsonform.Lenient) // a broker has written it
 		report.Keys, report.DueSince = nil, 0
 		if report.Misplaced != nil {
 			report.Misplaced.Client = ""

@@ -1,7 +1,7 @@
 package handler
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"strings"
 	"sync"
@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/rules/schedule"
@@ -59,7 +60,7 @@ func (b *Broker) messageStates(
 ) ([]byte, error) {
 	var q queueing.StateQuery
 	switch {
-	case len(query) > maxStatesQuery || json.Unmarshal(query, &q) != nil:
+	case len(query) > maxStatesQuery || json.Unmarshal(query, &q, jsonform.Lenient) != nil:
 		return nil, kerr.InvalidRequest
 	case !rights.Need(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, topic):
 		return nil, kerr.TopicAuthorizationFailed
@@ -71,7 +72,7 @@ func (b *Broker) messageStates(
 		return nil, err
 	}
 	b.nameHolders(q.Group, states.Runs)
-	return json.Marshal(states)
+	return json.Marshal(states, jsonform.Stable)
 }
 
 // nameHolders replaces member ids by names for people. A few characters of the id tell the workers

@@ -1,10 +1,11 @@
 package handler
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/queueing"
 	"balsa/protocol/tagged"
 	"balsa/server/access"
@@ -38,6 +39,6 @@ func (b *Broker) deadLetterSources(img *metadata.Image, rights *access.Rights, t
 			sources.Groups = append(sources.Groups, group)
 		}
 	}
-	value, _ := json.Marshal(sources) // strings and a bool
+	value, _ := json.Marshal(sources, jsonform.Stable) // strings and a bool
 	return value
 }

@@ -1,10 +1,11 @@
 package protection
 
 import (
-	"encoding/json"
 	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"reflect"
 
+	"balsa/internal/jsonform"
 	"balsa/server/config"
 	"balsa/server/metadata"
 )
@@ -18,7 +19,7 @@ func pendingOf(c *config.Config) map[string]jsontext.Value {
 	for _, field := range config.Fields() {
 		if name := field.Tag.Get("yaml"); metadata.IsClusterSetting(name) && c.Sets(name) {
 			value := reflect.ValueOf(c).Elem().FieldByIndex(field.Index).Interface()
-			pending[name], _ = json.Marshal(value) //nolint:errchkjson // numbers, texts and lists of texts
+			pending[name], _ = json.Marshal(value, jsonform.Stable) //nolint:errchkjson // numbers, texts and lists of texts
 		}
 	}
 	return pending
@@ -29,7 +30,7 @@ func fillPending(c *config.Config, pending map[string]jsontext.Value) error {
 	for _, field := range config.Fields() {
 		if name := field.Tag.Get("yaml"); pending[name] != nil && !c.Sets(name) {
 			target := reflect.ValueOf(c).Elem().FieldByIndex(field.Index).Addr().Interface()
-			if err := json.Unmarshal(pending[name], target); err != nil {
+			if err := json.Unmarshal(pending[name], target, jsonform.Lenient); err != nil {
 				return err
 			}
 		}
