@@ -15,7 +15,7 @@ import (
 	"balsa/test/harness"
 )
 
-// tooOld is the latest release that a node refuses to run beside.
+// tooOld is the latest release whose connections a node refuses.
 const tooOld = "0.4"
 
 const remedy = "stop all nodes and upgrade them together"
@@ -99,6 +99,29 @@ func TestOneNodeSkipsARelease(t *testing.T) {
 			m.checkWhole(binary)
 		})
 	}
+}
+
+// The connections of 0.5 look like those of 0.6, so the node learns of its mistake from the features.
+func TestOneNodeSkipsTheLastRelease(t *testing.T) {
+	t.Parallel()
+	old, last, binary := build(t, "0.5").binary, build(t, lastVersion(t)).binary, current(t)
+	m := newMistake(t, old)
+	hasty := m.Cluster.Nodes[2]
+	stop(m.Fixture, hasty)
+	hasty.Argv[0] = binary
+	m.Must(hasty.Start())
+	m.awaitRemedy(hasty)
+	m.Eventually("the node exits", timeout, func(context.Context) error {
+		if hasty.Running() {
+			return errors.New("it runs")
+		}
+		return nil
+	})
+	m.write(m.Brokers[:2]...)
+	replace(m.Fixture, hasty, last)
+	m.checkWhole(last)
+	replaceAll(m.Fixture, binary)
+	m.checkWhole(binary)
 }
 
 // A node cannot join a cluster across a skipped release. It leaves no trace there, and joins once it

@@ -62,6 +62,22 @@ func TestRollingUpgradeOfAnOldCluster(t *testing.T) {
 	}
 }
 
+// A controller of the last release raises no level while a node is down. The upgrade must go on all the same.
+func TestUpgradeWhileANodeIsDown(t *testing.T) {
+	t.Parallel()
+	last, binary := build(t, lastVersion(t)), current(t)
+	m := newMistake(t, last.binary)
+	u, down := &upgrade{m.Fixture, last, binary}, m.Cluster.Nodes[2]
+	stop(m.Fixture, down)
+	for _, node := range []*harness.Node{m.Cluster.Nodes[1], m.Cluster.Nodes[0]} {
+		replace(m.Fixture, node, binary)
+		m.write(node.Address)
+	}
+	replace(m.Fixture, down, binary)
+	m.checkWhole(binary)
+	u.awaitLevels(false)
+}
+
 // underLoad lets operate restart nodes. Meanwhile clients write, also in transactions, a consumer group
 // reads, and workers empty a queue. No acknowledged record may be lost.
 func underLoad(u *upgrade, operate func(restart func(node *harness.Node, binary string, held bool))) {
