@@ -22,7 +22,7 @@ func TestScheduleMistakes(t *testing.T) {
 		`share.schedule.a={"cron":"0 25 * * *"}`:                  `cron line "0 25 * * *"`,
 		`share.schedule.a={"cron":"@daily","timezone":"Mars/X"}`:  `time zone "Mars/X"`,
 		`share.schedule.a={"cron":"@daily","zone":"Europe/Rome"}`: `unknown field "zone"`,
-		`share.schedule.a={"cron":"@daily"} x`:                    "text follows",
+		`share.schedule.a={"cron":"@daily"} x`:                    "after top-level value",
 		`share.schedule.a=@daily`:                                 "want JSON",
 		`share.schedule.a={"paused":true}`:                        "no such schedule",
 		`share.schedule.a b={"cron":"@daily"}`:                    "no name for a schedule",

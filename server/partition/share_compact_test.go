@@ -33,7 +33,7 @@ func TestShareOfCompacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := a.Wait(t.Context())
-	if err != nil || fmt.Sprint(got.Acquired) != "[{1 1 1 0} {5 8 1 0}]" {
+	if err != nil || fmt.Sprint(got.Acquired) != "[{1 1 1 1700000000} {5 8 1 1700000000}]" {
 		t.Errorf("acquired %v, %v", got.Acquired, err)
 	}
 }

@@ -250,7 +250,7 @@ func TestShareIsolates(t *testing.T) {
 }
 
 func TestShareDelay(t *testing.T) {
-	f := newQueue(t, nil, nil)
+	f := newQueue(t, map[string]string{"queue.invalid.headers": "ignore"}, nil)
 	at := f.clock().Add(10 * time.Minute).UnixMilli()
 	header := func(key, value string) []batch.RecordHeader {
 		return []batch.RecordHeader{{Key: []byte(key), Value: []byte(value)}}
@@ -298,13 +298,13 @@ func TestShareReleaseOfDecided(t *testing.T) {
 // A delivery time that is far too late, because it is in microseconds for example, does not keep
 // the record and all later segments for ever.
 func TestShareLongestDelay(t *testing.T) {
-	f := newQueue(t, nil, nil)
+	f := newQueue(t, map[string]string{"queue.invalid.headers": "ignore", "retention.ms": "-1"}, nil)
 	never := value("never")
 	never.Headers = []batch.RecordHeader{{Key: []byte(delivery.DeliverAtHeader), Value: fmt.Append(nil, f.clock().UnixMicro())}}
 	f.enqueue(never)
 	f.want("not now", f.receive("m", 9))
-	f.advance(12 * time.Hour)
-	f.want("but after 12 hours", f.receive("m", 9), "never/1")
+	f.advance(queueing.MaxDelay)
+	f.want("but after the longest delay", f.receive("m", 9), "never/1")
 }
 
 func TestShareKeyOrder(t *testing.T) {

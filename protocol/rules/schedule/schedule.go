@@ -91,7 +91,7 @@ func ParseRequest(value string) (Request, error) {
 		Paused  *bool  `json:"paused"`
 		Message string `json:"message"` // the name of Value in the configuration file
 	}
-	err := json.Unmarshal([]byte(value), &sent, jsonform.Lenient, json.RejectUnknownMembers(true))
+	err := json.Unmarshal([]byte(value), &sent, jsonform.Partial, json.RejectUnknownMembers(true))
 	if err == nil && sent.Message != "" && sent.Value != "" {
 		err = errors.New("message is another name of value, and both are given")
 	}
