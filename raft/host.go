@@ -199,7 +199,7 @@ func (h *Host) Handle(service uint8, f Service) {
 func (h *Host) Call(ctx context.Context, to NodeID, service uint8, payload []byte) ([]byte, error) {
 	if to == h.node {
 		answer, err := h.answer(ctx, to, service, payload)
-		if _, lacks := errors.AsType[noServiceError](err); lacks {
+		if _, lacks := errors.AsType[NoServiceError](err); lacks {
 			err = fmt.Errorf("call this node: %w", err) // see encodeError
 		}
 		return answer, err
@@ -220,7 +220,7 @@ func (h *Host) answer(ctx context.Context, from NodeID, service uint8, payload [
 	f := h.services[service]
 	h.mu.Unlock()
 	if f == nil {
-		return nil, noServiceError{service, h.node}
+		return nil, NoServiceError{service, h.node}
 	}
 	return f(ctx, from, payload)
 }

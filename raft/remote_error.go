@@ -19,7 +19,7 @@ const (
 	codeMalformed
 )
 
-// noServiceText begins the text of a noServiceError. Never change it: a node that relays a call passes
+// noServiceText begins the text of a NoServiceError. Never change it: a node that relays a call passes
 // on only the text of an error.
 const noServiceText = "no service "
 
@@ -42,22 +42,23 @@ func (e *RemoteError) Unwrap() error {
 	return nil
 }
 
-// noServiceError is a node's answer to a call of a service that it has not registered.
-type noServiceError struct {
-	service uint8
-	node    NodeID
+// NoServiceError is a node's answer to a call of a service that it has not registered.
+type NoServiceError struct {
+	Service uint8
+	Node    NodeID
 }
 
-func (e noServiceError) Error() string {
-	return fmt.Sprintf("%s%d on node %d", noServiceText, e.service, e.node)
+func (e NoServiceError) Error() string {
+	return fmt.Sprintf("%s%d on node %d", noServiceText, e.Service, e.Node)
 }
 
-func (noServiceError) Unwrap() error { return ErrNoService }
+// Unwrap returns ErrNoService.
+func (NoServiceError) Unwrap() error { return ErrNoService }
 
 // encodeError returns the body of a frameError: a code, then a text for people.
 func encodeError(err error) []byte {
 	// A wrapped one comes from a call that a service has made, and that service has run.
-	_, noService := err.(noServiceError) //nolint:errorlint // see above
+	_, noService := err.(NoServiceError) //nolint:errorlint // see above
 	code := codeOther
 	switch {
 	case noService:

@@ -11,7 +11,7 @@ import (
 
 func TestRemoteErrorsHaveCodes(t *testing.T) {
 	for want, sent := range map[error]error{
-		ErrNoService:      noServiceError{7, 2},
+		ErrNoService:      NoServiceError{7, 2},
 		link.ErrMalformed: fmt.Errorf("%w: entry 3", link.ErrMalformed),
 	} {
 		body := encodeError(sent)
@@ -24,7 +24,7 @@ func TestRemoteErrorsHaveCodes(t *testing.T) {
 
 func TestRelayedNoServiceIsKnownByItsText(t *testing.T) {
 	const text = "no service 7 on node 2"
-	if got := (noServiceError{7, 2}).Error(); got != text {
+	if got := (NoServiceError{7, 2}).Error(); got != text {
 		t.Errorf("got %q, want %q", got, text)
 	}
 	if err := decodeError(encodeError(errors.New(text))); !errors.Is(err, ErrNoService) {
@@ -36,7 +36,7 @@ func TestRelayedNoServiceIsKnownByItsText(t *testing.T) {
 func TestServiceCannotPassNoServiceOn(t *testing.T) {
 	h := &Host{node: 2}
 	_, local := h.Call(context.Background(), 2, 7, nil)
-	for _, inner := range []error{local, decodeError(encodeError(noServiceError{7, 3}))} {
+	for _, inner := range []error{local, decodeError(encodeError(NoServiceError{7, 3}))} {
 		if !errors.Is(inner, ErrNoService) {
 			t.Errorf("%v is not ErrNoService", inner)
 		}

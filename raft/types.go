@@ -110,7 +110,7 @@ var (
 	ErrLostLog = errors.New("the log of a replica that took part before is missing")
 	// ErrNoService means that the called node has not registered the service, so it has not carried out
 	// the request. A third node that passes a call on also passes this error back.
-	ErrNoService = errors.New("the node has no such service")
+	ErrNoService = errors.New("the node is starting, or its release lacks this service")
 	// ErrUnreachable means that there is no connection to the node.
 	ErrUnreachable = link.ErrUnreachable
 )

@@ -32,7 +32,7 @@ import (
 )
 
 // open creates the parts of the broker. Each step needs only the steps before it, apart from the calls in
-// later.go. Other brokers can connect from openHost on, but get peer.ErrNoService until all steps have run.
+// later.go. Other brokers can connect from openHost on, but get raft.ErrNoService until all steps have run.
 func (s *Server) open() error {
 	for _, step := range []func() error{
 		// What the node holds.

@@ -10,7 +10,6 @@ import (
 
 	"balsa/protocol/client/rabbitmq"
 	"balsa/raft"
-	"balsa/server/control/controller"
 	"balsa/server/metadata"
 	"balsa/server/node/nodes"
 )
@@ -177,9 +176,7 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	if !s.members.AwaitOwnCluster(starting, asked) {
 		return nil
 	}
-	if err := s.controller.RaiseFloor(starting); errors.Is(err, controller.ErrTooOld) {
-		return err
-	} else if err != nil && starting.Err() == nil {
+	if err := s.controller.RaiseFloor(starting); err != nil && starting.Err() == nil {
 		s.logger.Warn("the feature levels rise when all nodes are up, or the controller is upgraded", "err", err)
 	}
 	if err := s.followSettings(starting); err != nil {

@@ -15,7 +15,7 @@ import (
 	"balsa/test/harness"
 )
 
-// tooOld is the latest release whose connections a node refuses.
+// tooOld is the latest release whose hello a node refuses.
 const tooOld = "0.4"
 
 const remedy = "stop all nodes and upgrade them together"
@@ -101,25 +101,19 @@ func TestOneNodeSkipsARelease(t *testing.T) {
 	}
 }
 
-// The connections of 0.5 look like those of 0.6, so the node learns of its mistake from the features.
+// The hello of 0.5 is that of 0.6, so only the upgraded node can name the remedy.
 func TestOneNodeSkipsTheLastRelease(t *testing.T) {
 	t.Parallel()
-	old, last, binary := build(t, "0.5").binary, build(t, lastVersion(t)).binary, current(t)
+	old, binary := build(t, "0.5").binary, current(t)
 	m := newMistake(t, old)
 	hasty := m.Cluster.Nodes[2]
 	stop(m.Fixture, hasty)
 	hasty.Argv[0] = binary
 	m.Must(hasty.Start())
 	m.awaitRemedy(hasty)
-	m.Eventually("the node exits", timeout, func(context.Context) error {
-		if hasty.Running() {
-			return errors.New("it runs")
-		}
-		return nil
-	})
 	m.write(m.Brokers[:2]...)
-	replace(m.Fixture, hasty, last)
-	m.checkWhole(last)
+	replace(m.Fixture, hasty, old)
+	m.checkWhole(old)
 	replaceAll(m.Fixture, binary)
 	m.checkWhole(binary)
 }

@@ -31,7 +31,7 @@ type fakeCluster struct {
 	delivered []int // the number of delivered entries, by node
 	held      map[raft.NodeID]bool
 	hung      map[raft.NodeID]bool // calls to these nodes get no answer
-	old       map[raft.NodeID]bool // these nodes support only fewFeatures
+	old       map[raft.NodeID]bool // these nodes run the last release
 	services  map[raft.NodeID]map[uint8]raft.Service
 	proposals int
 	// onPropose decides about a proposal, if it is set. It returns the result of Propose and
@@ -137,14 +137,6 @@ func (f *fakeCluster) elect(id raft.NodeID) {
 	}
 }
 
-// fewFeatures are those of a broker that supports none of balsa's own.
-var fewFeatures = featureList{
-	{Name: metadata.FeatureGroup, Max: 1},
-	{Name: metadata.FeatureMetadata, Min: 7, Max: 30},
-	{Name: metadata.FeatureShare, Max: 1},
-	{Name: metadata.FeatureTransaction, Max: 2},
-}
-
 // fakeLinks is the peer.Transport of a node.
 type fakeLinks struct {
 	cluster *fakeCluster
@@ -173,9 +165,7 @@ func (f *fakeCluster) call(ctx context.Context, to raft.NodeID, service uint8, p
 		<-ctx.Done()
 		return nil, ctx.Err()
 	case old && service == peer.Process:
-		return nil, peer.ErrNoService
-	case old && service == peer.Features:
-		return peer.Encode(&fewFeatures), nil
+		return nil, raft.ErrNoService
 	}
 	return serve(ctx, 0, payload)
 }

@@ -2,10 +2,7 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,31 +15,16 @@ import (
 	"balsa/server/node/peer"
 )
 
-// ErrTooOld means that another node runs a release beside which this one must not serve.
-var ErrTooOld = errors.New("this node runs beside only 0.6 or later: " +
-	"start it with 0.6, or stop all nodes and upgrade them together")
-
 // RaiseFloor gives the cluster the feature levels that all code of this release assumes. Call it before the
-// node serves. A node that does not answer is no obstacle, unless the controller runs the last release.
-//
-// Any error but ErrTooOld allows the node to serve, because the last release reads all that it writes.
-func (c *Controller) RaiseFloor(ctx context.Context) (err error) {
-	img := c.Machine.Image()
-	missing := img.MissingFloor()
-	if len(missing) == 0 {
-		return nil
+// node serves. A controller of the last release refuses while a node is down. This node may serve all the
+// same, because that release reads all that it writes.
+func (c *Controller) RaiseFloor(ctx context.Context) error {
+	for _, missing := range c.Machine.Image().MissingFloor() {
+		if err := c.Raise(ctx, missing); err != nil {
+			return err
+		}
 	}
-	peer.CallEach(ctx, c.Peers, slices.Collect(maps.Keys(img.Brokers)), featuresService, peer.Empty{},
-		func(node raft.NodeID, has featureList, failed error) {
-			lacks := func(f metadata.FeatureSet) bool { return metadata.Unsupported(has, f.Name, f.Level) != "" }
-			if failed == nil && slices.ContainsFunc(missing, lacks) {
-				err = fmt.Errorf("node %d runs balsa 0.5, and %w", node, ErrTooOld)
-			}
-		})
-	for i := 0; i < len(missing) && err == nil; i++ {
-		err = c.Raise(ctx, missing[i])
-	}
-	return err
+	return nil
 }
 
 // Raise raises a feature to a level.
@@ -57,6 +39,7 @@ func (c *Controller) Raise(ctx context.Context, f metadata.FeatureSet) error {
 	return nil
 }
 
+// serveFeatures answers a controller of the last release, which asks all nodes before it raises a level.
 func serveFeatures(context.Context, raft.NodeID, peer.Empty) (featureList, error) {
 	return metadata.SupportedFeatures(), nil
 }

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,12 +36,7 @@ func TestRaiseFloor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 3)
 		f.lowerLevels()
-		before := f.proposals
-		f.old[3] = true
-		if err := f.node(2).RaiseFloor(t.Context()); !errors.Is(err, ErrTooOld) || f.proposals != before {
-			t.Errorf("beside a node that is too old: %v, and %d proposals", err, f.proposals-before)
-		}
-		f.old[3], f.hung[3] = false, true
+		f.hung[3] = true
 		if err := f.node(2).RaiseFloor(t.Context()); err != nil || f.node(2).Machine.Image().MissingFloor() != nil {
 			t.Errorf("while a node hangs: %v, with the features %v", err, f.node(2).Machine.Image().Features)
 		}
@@ -55,24 +49,23 @@ func TestLevelsRiseByThemselves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 3)
 		f.lowerLevels()
-		want := func(when string, floor bool, level int16) {
+		want := func(when string, level int16) {
 			t.Helper()
 			stop := f.run(t.Context())
 			time.Sleep(2 * upgradeInterval)
 			stop()
 			img := f.node(1).Machine.Image()
-			if hasFloor := img.MissingFloor() == nil; hasFloor != floor ||
-				img.Feature(metadata.FeatureRelease) != level {
+			if img.MissingFloor() != nil || img.Feature(metadata.FeatureRelease) != level {
 				t.Errorf("%s: the features are %v", when, img.Features)
 			}
 		}
 		f.old[3] = true
-		want("beside a node that is too old", false, 0)
+		want("beside a node of the last release", 0)
 		f.old[3], f.hung[2] = false, true
-		want("while a node hangs", true, 0)
+		want("while a node hangs", 0)
 		f.hung[2], f.node(3).Decider.Config.HoldUpgrade = false, true
-		want("while a node holds the upgrade back", true, 0)
+		want("while a node holds the upgrade back", 0)
 		f.node(3).Decider.Config.HoldUpgrade = false
-		want("in the end", true, metadata.ReleaseLevel)
+		want("in the end", metadata.ReleaseLevel)
 	})
 }

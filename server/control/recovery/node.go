@@ -110,7 +110,7 @@ func Ask(
 // call lets one node take a step.
 func (n *node) call(ctx context.Context, to raft.NodeID, s step) (result, error) {
 	a, err := peer.Call(ctx, n.Peers, to, stepService, message[step]{s})
-	if errors.Is(err, peer.ErrNoService) {
+	if errors.Is(err, raft.ErrNoService) {
 		err = fmt.Errorf("node %d is still starting: try again", to)
 	}
 	return a.value, err

@@ -95,10 +95,10 @@ func (g *Gateway) ask(ctx context.Context, caller access.Caller, node raft.NodeI
 			r.timeout = max(time.Until(end).Milliseconds(), 1)
 		}
 		answer, err = peer.Call(ctx, g.config.Peers, node, requestsService, r)
-		return errors.Is(err, peer.ErrNoService)
+		return errors.Is(err, raft.ErrNoService)
 	})
-	if errors.Is(err, peer.ErrNoService) {
-		return nil, fmt.Errorf("%s at broker %d: %w", kmsg.NameForKey(req.Key()), node, ErrOldBroker)
+	if errors.Is(err, raft.ErrNoService) {
+		return nil, fmt.Errorf("%s at broker %d: %w", kmsg.NameForKey(req.Key()), node, ErrStarting)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s at broker %d: %w", kmsg.NameForKey(req.Key()), node, err)

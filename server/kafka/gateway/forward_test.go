@@ -25,7 +25,7 @@ func TestBrokerThatIsStillStarting(t *testing.T) {
 				return err
 			}(),
 		} {
-			if !errors.Is(err, ErrOldBroker) || !strings.Contains(err.Error(), "broker 2") {
+			if !errors.Is(err, ErrStarting) || !strings.Contains(err.Error(), "broker 2") {
 				t.Errorf("%v", err)
 			}
 		}

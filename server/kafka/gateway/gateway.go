@@ -69,9 +69,9 @@ func New(c Config) *Gateway {
 	return g
 }
 
-// ErrOldBroker means that a broker does not answer the front ends of other brokers yet, because it is
+// ErrStarting means that a broker does not answer the front ends of other brokers yet, because it is
 // still starting. The gateway first waits a few seconds. The request has had no effect.
-var ErrOldBroker = errors.New("it is still starting: try again")
+var ErrStarting = errors.New("it is still starting: try again")
 
 // ErrUntrusted means that a broker answers no requests on behalf of users, because it enforces ACLs
 // and the other brokers do not prove who they are.

@@ -108,7 +108,7 @@ func (t *Transport) deliver(ctx context.Context, _ raft.NodeID, c relayedCall) (
 	f := t.handlers[c.service]
 	t.mu.Unlock()
 	if f == nil || !peer.MayRelay(c.service) {
-		return relayedResponse{lost: true}, nil
+		return relayedResponse{}, raft.NoServiceError{Service: c.service, Node: t.Node()}
 	}
 	payload, err := f(ctx, c.node, c.payload)
 	return relayedResponse{payload: payload}, err

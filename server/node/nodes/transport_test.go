@@ -38,7 +38,7 @@ func TestCallsGoAroundABrokenLink(t *testing.T) {
 		transports[2].Handle(peer.InSync, echo)
 		call("by the route", peer.Markers, nil)
 		call("a service that is about the link itself", peer.InSync, raft.ErrUnreachable)
-		call("a service that is missing", peer.Floors, raft.ErrUnreachable)
+		call("a service that is missing", peer.Floors, raft.ErrNoService)
 		time.Sleep(tickInterval)
 		w.check(w.nodes[3].Offers(2, peer.InSync) && !w.nodes[3].Offers(2, peer.Floors), "the report differs")
 		w.kill(2)

@@ -151,7 +151,7 @@ func TestCallsWithoutBasis(t *testing.T) {
 	} {
 		callee.serve(service)
 		_, err := peer.Call(t.Context(), stranger, 2, service, peer.Empty{})
-		if offered && err != nil || !offered && !errors.Is(err, peer.ErrNoService) {
+		if offered && err != nil || !offered && !errors.Is(err, raft.ErrNoService) {
 			t.Errorf("%s: %v", peer.Name(uint8(service)), err)
 		}
 	}
@@ -167,7 +167,7 @@ func TestCallOfAStartingBrokerIsSentOnce(t *testing.T) {
 	caller := startBroker(&network, 1)
 	startBroker(&network, 2)
 	_, err := peer.Call(t.Context(), caller.Peers, 2, anyService(peer.Floors), peer.Empty{})
-	if !errors.Is(err, peer.ErrNoService) || !slices.Equal(sent, []uint8{peer.Floors + 128}) {
+	if !errors.Is(err, raft.ErrNoService) || !slices.Equal(sent, []uint8{peer.Floors + 128}) {
 		t.Errorf("sent %v: %v", sent, err)
 	}
 }

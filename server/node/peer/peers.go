@@ -52,10 +52,6 @@ func NewWithState(t Transport, state State, logger *slog.Logger) *Peers {
 // Node returns the id of this broker.
 func (p *Peers) Node() raft.NodeID { return p.transport.Node() }
 
-// ErrNoService means that the other broker does not offer the service: it is still starting, or its
-// release lacks the service. The call has had no effect. The error proves nothing else.
-var ErrNoService = errors.New("the broker is starting, or its release does not have this service")
-
 // Handle registers the function that answers the requests to a service on this broker. The memory
 // of a request may be used again when the function has returned.
 func Handle[Q, A any, PQ message[Q], PA message[A]](
@@ -112,7 +108,7 @@ func Encoded[Q, A any, PQ message[Q], PA message[A]](
 // Call sends a request to a broker and returns its answer. If that is this broker, the handler is
 // called directly and gets the request itself, not a copy.
 //
-// The error is raft.ErrUnreachable if there is no connection, ErrNoService if the broker does not
+// The error is raft.ErrUnreachable if there is no connection, raft.ErrNoService if the broker does not
 // offer the service, ErrNotKnown if the call or the answer is stale, or a *raft.RemoteError if the
 // request failed there.
 func Call[Q, A any, PQ message[Q], PA message[A]](
@@ -165,9 +161,6 @@ func send[A any, PA message[A]](
 		return answer, nil
 	}
 	var zero A
-	if errors.Is(err, raft.ErrNoService) {
-		err = fmt.Errorf("%w: %w", ErrNoService, err)
-	}
 	if !errors.Is(err, raft.ErrUnreachable) && !errors.Is(ctx.Err(), context.Canceled) {
 		p.logger.Debug("a call to another broker failed", "service", Name(service), "node", to, "err", err)
 	}

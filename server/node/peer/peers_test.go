@@ -111,14 +111,18 @@ func TestCallFails(t *testing.T) {
 		if err := call(2); err == nil || time.Since(start) != 2*time.Second {
 			t.Errorf("a node that hangs: %v after %v", err, time.Since(start))
 		}
-		if _, err := peer.Call(t.Context(), one, 2, newer, peer.Empty{}); !errors.Is(err, peer.ErrNoService) {
+		if _, err := peer.Call(t.Context(), one, 2, newer, peer.Empty{}); !errors.Is(err, raft.ErrNoService) {
 			t.Errorf("a node of an earlier release: %v", err)
 		}
 		outcomes := map[raft.NodeID]error{}
-		peer.CallEach(t.Context(), one, []raft.NodeID{1, 2, 3}, newer, peer.Empty{}, func(node raft.NodeID, _ sample, err error) {
-			outcomes[node] = err
-		})
-		if len(outcomes) != 2 || !errors.Is(outcomes[2], peer.ErrNoService) || !errors.Is(outcomes[3], raft.ErrUnreachable) {
+		peer.CallEach(
+			t.Context(), one, []raft.NodeID{1, 2, 3}, newer, peer.Empty{},
+			func(node raft.NodeID, _ sample, err error) {
+				outcomes[node] = err
+			},
+		)
+		if len(outcomes) != 2 || !errors.Is(outcomes[2], raft.ErrNoService) ||
+			!errors.Is(outcomes[3], raft.ErrUnreachable) {
 			t.Errorf("called %v", outcomes)
 		}
 	})

@@ -71,7 +71,7 @@ func forward(peers *peer.Peers, table *nodes.Table, w http.ResponseWriter, r *ht
 			continue
 		}
 		response, err := peer.Call(r.Context(), peers, brokers[i], sqsService, request)
-		if errors.Is(err, peer.ErrNoService) {
+		if errors.Is(err, raft.ErrNoService) {
 			continue // after any other error the request may have had its effect
 		}
 		if err != nil {
