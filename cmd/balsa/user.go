@@ -12,6 +12,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/safetext"
+	"balsa/internal/textfile"
 	"balsa/protocol/client/operator"
 )
 
@@ -46,7 +47,7 @@ func (p *newPassword) get(
 		return password, false, err
 	case p.NewPasswordFile == "-":
 		text, err := cli.Interruptible(ctx, func() ([]byte, error) {
-			return io.ReadAll(io.LimitReader(cli.NewTextReader(std.In), cli.MaxTextFile))
+			return io.ReadAll(io.LimitReader(textfile.NewReader(std.In), cli.MaxTextFile))
 		})
 		password = strings.TrimRight(string(text), "\r\n")
 		if err == nil && password == "" {

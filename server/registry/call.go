@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"bytes"
 	"context"
 	"encoding/json/v2"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/internal/jsonform"
+	"balsa/internal/textfile"
 	"balsa/protocol/acl"
 	"balsa/protocol/rules/registering"
 	"balsa/protocol/rules/schemadef"
@@ -154,7 +154,7 @@ func page[T any](c *call, all []T) []T {
 
 // decode reads the body. It ignores unknown fields, because clients add new ones.
 func (c *call) decode(into any) error {
-	body := bytes.TrimPrefix(c.body, []byte("\ufeff"))
+	body := textfile.Decode(c.body)
 	if !utf8.Valid(body) {
 		return subjects.BadRequest.With("The body is not UTF-8.")
 	}

@@ -12,10 +12,8 @@ import (
 	"maps"
 	"slices"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"balsa/internal/human"
+	"balsa/internal/textfile"
 	"balsa/protocol/amqp"
 	"balsa/protocol/rules/routing"
 )
@@ -87,7 +85,7 @@ type parameter struct {
 type permission struct{ VHost, User string }
 
 func readDefinitions(input io.Reader) (d definitions, _ error) {
-	text, err := io.ReadAll(io.LimitReader(transform.NewReader(input, unicode.BOMOverride(transform.Nop)), MaxBytes+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(input), MaxBytes+1))
 	if err != nil {
 		return d, err
 	}

@@ -12,6 +12,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"balsa/internal/textfile"
 )
 
 // Format is a language of schemas, under its name in Confluent's API.
@@ -68,7 +70,7 @@ func Parse(ctx context.Context, format Format, files []Source) (d *Definition, e
 	defer Contain(&err)
 	files = slices.Clone(files)
 	for i := range files {
-		files[i].Text = strings.TrimPrefix(files[i].Text, "\ufeff")
+		files[i].Text = textfile.Decode(files[i].Text)
 	}
 	if strings.TrimSpace(files[len(files)-1].Text) == "" {
 		return nil, errors.New("the schema is empty")

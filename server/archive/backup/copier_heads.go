@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"balsa/internal/jsonform"
+	"balsa/internal/textfile"
 	"balsa/server/archive/lease"
 	"balsa/server/partition/catalog"
 	"balsa/server/platform/store"
@@ -225,7 +226,7 @@ func (j *Copier) writeHeads(ctx context.Context, source archiveHeads, names []st
 // fields, also those of later releases, and returns other objects as they are.
 func withKey(content []byte, key string) []byte {
 	var fields map[string]jsontext.Value
-	switch err := json.Unmarshal(bytes.TrimPrefix(content, []byte("\ufeff")), &fields, jsonform.Lenient); {
+	switch err := json.Unmarshal(textfile.Decode(content), &fields, jsonform.Lenient); {
 	case err != nil, fields["claim"] == nil && fields["cluster"] == nil:
 		return content
 	case fields["claim"] != nil:

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"balsa/internal/jsonform"
+	"balsa/internal/textfile"
 	"balsa/internal/timers"
 	"balsa/server/platform/store"
 )
@@ -70,7 +71,7 @@ func ReadClaim(ctx context.Context, s *store.Opened) (c Claim, err error) {
 	if err != nil {
 		return c, err
 	}
-	if b = bytes.TrimPrefix(b, []byte("\ufeff")); !isJSON(b) {
+	if b = textfile.Decode(b); !isJSON(b) {
 		return c, fmt.Errorf("%w: %s in %s %w: it must be JSON in UTF-8. Repair it, or choose another place",
 			store.ErrSettings, ClaimName, s.Location, errDamagedClaim)
 	}

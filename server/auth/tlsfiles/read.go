@@ -11,6 +11,8 @@ import (
 	"io"
 	"os"
 	"slices"
+
+	"balsa/internal/textfile"
 )
 
 // maxFile bounds the size of a file in bytes. The CAs of a whole Linux system take 220 KB.
@@ -117,7 +119,7 @@ func readBlocks(file string) ([]*pem.Block, error) {
 	if err != nil {
 		return nil, err
 	}
-	text = bytes.TrimPrefix(text, []byte("\ufeff")) // the byte-order mark of Windows' editors
+	text = textfile.Decode(text)
 	var blocks []*pem.Block
 	for {
 		block, rest := pem.Decode(text)

@@ -10,6 +10,7 @@ import (
 
 	"filippo.io/age"
 
+	"balsa/internal/textfile"
 	"balsa/log/vfs"
 )
 
@@ -36,7 +37,7 @@ func readKey(file string) (*key, error) {
 }
 
 func parseKey(text string) (*key, error) {
-	lines := strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n")
+	lines := strings.Split(textfile.Decode(text), "\n")
 	for i, line := range lines {
 		lines[i] = strings.TrimSpace(line)
 		if strings.HasPrefix(lines[i], "age1") {

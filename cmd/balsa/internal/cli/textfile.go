@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -10,32 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"balsa/internal/human"
+	"balsa/internal/textfile"
 )
-
-// NewTextReader decodes text that begins with a byte-order mark, as Windows and spreadsheets write it:
-// UTF-16 becomes UTF-8, and the mark is dropped. All other input passes unchanged.
-func NewTextReader(input io.Reader) io.Reader { return &markedReader{source: bufio.NewReader(input)} }
-
-type markedReader struct {
-	source  *bufio.Reader
-	decoded io.Reader // nil before the first read
-}
-
-// Read decides by the first byte whether there can be a mark. Waiting for more bytes would hold
-// back the first line that somebody types.
-func (r *markedReader) Read(p []byte) (int, error) {
-	if r.decoded == nil {
-		r.decoded = r.source
-		if first, err := r.source.Peek(1); err == nil && first[0] >= 0xEF {
-			r.decoded = transform.NewReader(r.source, unicode.BOMOverride(transform.Nop))
-		}
-	}
-	return r.decoded.Read(p)
-}
 
 // MaxTextFile limits a file that [ReadTextFile] reads. All settings with comments take a few KiB.
 const MaxTextFile = 1 << 20
@@ -47,7 +23,7 @@ func ReadTextFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	text, err := io.ReadAll(io.LimitReader(NewTextReader(file), MaxTextFile+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(file), MaxTextFile+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", path, err)

@@ -14,6 +14,7 @@ import (
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/internal/human"
+	"balsa/internal/textfile"
 	"balsa/protocol/queue"
 )
 
@@ -101,7 +102,7 @@ func withInput(arguments []string, in io.Reader) ([]string, error) {
 	words := slices.Clone(arguments)
 	if i := slices.Index(words, "-"); i >= 0 {
 		words = slices.Delete(words, i, i+1)
-		scanner := bufio.NewScanner(cli.NewTextReader(in))
+		scanner := bufio.NewScanner(textfile.NewReader(in))
 		scanner.Buffer(nil, math.MaxInt) // a table's line has the whole value
 		for scanner.Scan() {
 			if fields := strings.Fields(scanner.Text()); len(fields) > 0 && fields[0] != tableHeader {

@@ -17,6 +17,7 @@ import (
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/safetext"
+	"balsa/internal/textfile"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/priority"
 	"balsa/protocol/rules/schedule"
@@ -176,7 +177,7 @@ func (c *ScheduleCreateCmd) readMessage(ctx context.Context, std *cli.Streams) e
 		fmt.Fprintln(std.Err, "type the message; Ctrl-D ends")
 	}
 	text, err := cli.Interruptible(ctx, func() ([]byte, error) {
-		return io.ReadAll(io.LimitReader(cli.NewTextReader(std.In), schedule.MaxBytes+1))
+		return io.ReadAll(io.LimitReader(textfile.NewReader(std.In), schedule.MaxBytes+1))
 	})
 	if err != nil {
 		return fmt.Errorf("read standard input: %w", err)

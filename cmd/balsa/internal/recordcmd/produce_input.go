@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/textfile"
 )
 
 // The values of --input.
@@ -39,12 +40,12 @@ func (c *ProduceCmd) readPieces(ctx context.Context, input io.Reader) <-chan pie
 	if c.readsJSON() {
 		limit *= jsonOverhead
 	}
-	if c.Input != inputFile {
-		input = cli.NewTextReader(&lineFinisher{source: input, interrupted: ctx.Err})
-	}
 	pieces := make(chan piece, 1024)
 	go func() {
 		defer close(pieces)
+		if c.Input != inputFile {
+			input = asText(&lineFinisher{source: input, interrupted: ctx.Err})
+		}
 		number := 1
 		scanner := bufio.NewScanner(input)
 		scanner.Buffer(make([]byte, 0, min(limit+3, 64<<10)), limit+3) // the line, its end, and one byte that shows that it is too long
@@ -183,4 +184,14 @@ func (c *ProduceCmd) Record(number int, text []byte) (*kgo.Record, error) {
 		record.Partition = c.Partition
 	}
 	return record, nil
+}
+
+// asText decodes input whose first byte can begin a byte-order mark. The decoder waits for three
+// bytes, so it would hold back a first line of one character that somebody types.
+func asText(input io.Reader) io.Reader {
+	buffered := bufio.NewReader(input)
+	if first, err := buffered.Peek(1); err == nil && first[0] >= 0xEF {
+		return textfile.NewReader(buffered)
+	}
+	return buffered
 }

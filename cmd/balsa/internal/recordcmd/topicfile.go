@@ -19,8 +19,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/human"
+	"balsa/internal/textfile"
 )
 
 // A topic file is JSON, one object per line: a fileHead, the records as `balsa consume -o json`
@@ -174,7 +174,7 @@ func openTopicFile(r io.Reader) (*topicFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &topicFile{lines: bufio.NewScanner(cli.NewTextReader(plain))}
+	f := &topicFile{lines: bufio.NewScanner(textfile.NewReader(plain))}
 	f.lines.Buffer(nil, maxImported*jsonOverhead)
 	switch {
 	case !f.scan() || json.Unmarshal(f.lines.Bytes(), &f.head) != nil || f.head.Version == 0:

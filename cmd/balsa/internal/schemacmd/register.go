@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/textfile"
 	"balsa/protocol/client/schemas"
 	"balsa/protocol/rules/registering"
 	"balsa/protocol/rules/schemadef"
@@ -76,7 +77,7 @@ func (f *schemaFile) content(std *cli.Streams) ([]byte, error) {
 		defer func() { _ = file.Close() }()
 		input = file
 	}
-	return io.ReadAll(io.LimitReader(cli.NewTextReader(input), schemadef.MaxSchemaBytes+1))
+	return io.ReadAll(io.LimitReader(textfile.NewReader(input), schemadef.MaxSchemaBytes+1))
 }
 
 // formatOf tells the format by the extension, or else by the text. Both Avro and JSON Schema come in .json.
