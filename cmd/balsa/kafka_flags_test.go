@@ -38,7 +38,7 @@ func TestFirstWordsOfAKafkaUser(t *testing.T) {
 // The files that client-config writes for other clients work with --command-config.
 func TestCommandConfig(t *testing.T) {
 	withProfiles(t)
-	const password = `p"a\u0041ß ${x}='😀`
+	const password = `p"a\u0041ß ${x}='`
 	pair, ca := signedBy(t, nil)
 	k := newKafka(t, kfake.TLS(serverTLS(pair)), kfake.EnableSASL(), kfake.Superuser(connect.SCRAM256, "admin", password))
 	java := k.must("", "client-config", "java", "--as", "admin", "--ca-file", ca, "--password-file", writeFile(t, "password", password))
@@ -47,6 +47,10 @@ func TestCommandConfig(t *testing.T) {
 		{utf16LE(strings.ReplaceAll(java, "\n", "\r\n")), ""},
 		{strings.Replace(java, "SASL_SSL", "SSL", 1), "wants a user"},
 		{strings.Replace(java, "SASL_SSL", "TLS", 1), "want PLAINTEXT, SSL"},
+		{java + "sasl.jaas.config=M required \\\r\n username=admin;\r\n# gr\xfc\xdfe\nsasl.password=" +
+			`p"a\\u0041ß ${x}='`, ""},
+		{java + "sasl.jaas.config=\nsasl.password=gr\xfc\xdfe\n", "save the file as UTF-8"},
+		{java + `sasl.jaas.config=password="\ud83d\ude00"`, "write the character itself"},
 		{java + "ssl.keystore.location=client.jks\n", "keytool"},
 	} {
 		_, stderr, code := balsa(t, "", "topic", "list", "--command-config", writeFile(t, "client.properties", test.file))
@@ -58,14 +62,6 @@ func TestCommandConfig(t *testing.T) {
 		"security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
 	if err != nil || p.User != "ada" || p.Password != "x" || p.Mechanism != connect.Plain || p.CA == "" {
 		t.Errorf("the file of librdkafka is %+v, %v", p, err)
-	}
-}
-
-func TestPropertiesInJavasOwnEncoding(t *testing.T) {
-	p, err := connect.ReadProperties(writeFile(t, "client.properties",
-		"security.protocol=SASL_PLAINTEXT\nsasl.password=gr\xfc\xdfe\n"))
-	if err != nil || p.Password != "grüße" {
-		t.Errorf("got %+v, %v", p, err)
 	}
 }
 

@@ -43,8 +43,18 @@ func (c Connector) speaksTLS(ctx context.Context, address string) bool {
 	secured := tls.Client(conn, config)
 	defer func() { _ = secured.Close() }()
 	err = secured.HandshakeContext(ctx)
-	_, alerted := errors.AsType[tls.AlertError](err)
-	return err == nil || alerted || strings.Contains(err.Error(), "remote error: tls:")
+	return err == nil || remoteAlert(err) != ""
+}
+
+// remoteAlert returns the alert with which the other side has ended a TLS connection, or "". It is a
+// text, because crypto/tls does not export the type of a received alert.
+func remoteAlert(err error) string {
+	for op, ok := errors.AsType[*net.OpError](err); ok; op, ok = errors.AsType[*net.OpError](op.Err) {
+		if op.Op == "remote error" {
+			return strings.TrimPrefix(op.Err.Error(), "tls: ")
+		}
+	}
+	return ""
 }
 
 // probeTimeout limits a request that only improves an error message.
@@ -93,13 +103,10 @@ func TLSReason(err error) error {
 			"renew the certificate of the broker, or set the clock",
 		}
 	}
-	text := err.Error()
-	for _, alert := range []string{"certificate required", "bad certificate", "unknown certificate", "unknown certificate authority"} {
-		if strings.HasSuffix(text, "tls: "+alert) {
-			return &Refusal{
-				"the broker wants a client certificate that it trusts (" + alert + ")",
-				"name one with --cert-file and --key-file",
-			}
+	if alert := remoteAlert(err); strings.Contains(alert, "certificate") {
+		return &Refusal{
+			"the broker wants a client certificate that it trusts (" + alert + ")",
+			"name one with --cert-file and --key-file",
 		}
 	}
 	return err

@@ -3,26 +3,19 @@ package connect
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/magiconair/properties"
-	"golang.org/x/text/encoding/charmap"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/internal/safetext"
 )
 
-var (
-	// jaasOption matches name="value" in sasl.jaas.config. Single quotes and none are allowed, too.
-	jaasOption = regexp.MustCompile(`(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
-	// surrogates matches a character that Java writes as two escapes. The library would decode each
-	// half alone. Escaped backslashes match as well, so that their second half begins no escape.
-	surrogates = regexp.MustCompile(`\\\\|\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][[:xdigit:]]{3}`)
-)
+// jaasOption matches name="value" in sasl.jaas.config. Single quotes and none are allowed, too.
+var jaasOption = regexp.MustCompile(`(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
 
 // ReadProperties reads the connection settings of a Java client or of librdkafka as a profile. It
 // ignores all other settings in the file.
@@ -31,17 +24,7 @@ func ReadProperties(path string) (*Profile, error) {
 	if err != nil {
 		return nil, cli.Usagef("", "--command-config: %w", err)
 	}
-	if !utf8.Valid(text) { // Java reads and writes such files in ISO 8859-1
-		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // every byte is a character
-	}
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")) // the library continues no line after \r\n
-	text = surrogates.ReplaceAllFunc(text, func(escapes []byte) []byte {
-		var char string
-		if err := json.Unmarshal([]byte(`"`+string(escapes)+`"`), &char); err != nil || char == `\` {
-			return escapes
-		}
-		return []byte(char)
-	})
 	file, err := (&properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}).LoadBytes(text)
 	if err != nil {
 		return nil, cli.Usagef("", "--command-config %s: %w", path, err)
@@ -63,6 +46,11 @@ func ReadProperties(path string) (*Profile, error) {
 		err = p.takeCertificates(get)
 	default:
 		err = cli.Usagef("", "security.protocol %q: want PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
+	}
+	// The library reads ISO 8859-1, and each half of a surrogate pair, as U+FFFD.
+	if strings.ContainsRune(p.User+p.Password, utf8.RuneError) {
+		return nil, cli.Usagef("save the file as UTF-8, and write the character itself in place of \\u escapes",
+			"--command-config %s: the login has a character in ISO 8859-1, or one that takes two escapes", path)
 	}
 	return p, err
 }
