@@ -130,7 +130,6 @@ func run(ctx context.Context, args []string, std *cli.Streams) (code cli.ExitCod
 	}
 	if !slices.Contains([]string{"server", "complete"}, args[0]) { // the server checks all variables itself
 		daemon.WarnOfMisspeltVariables(guarded, os.Environ())
-		warnOfCapitalM(guarded, command, args)
 	}
 	useLocalServer(command)
 	if ctx, err = queuecmd.ResolveNames(ctx, command); err != nil {

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"balsa/cmd/balsa/internal/cli"
 )
 
 func TestDuplicateIsNotCalledSent(t *testing.T) {
@@ -88,13 +90,12 @@ func TestInputsThatMislead(t *testing.T) {
 	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs")
-	for _, six := range []string{"--delay 6M", "--delay=1h6M"} {
-		k.says("", "queue send jobs x "+six, "M means minutes", "sent 1")
+	for _, line := range []string{"send jobs x --delay 6M", "receive jobs --wait 6M", "limit jobs --rate 5/M"} {
+		k.try("", "queue "+line).exits(cli.ExitUsage, "could be minutes or months")
 	}
 	for _, six := range []string{"6m", "PT6M", "6MIN", "6MS"} {
 		k.says("", "queue send jobs 6M --delay "+six, "!warning", "sent 1")
 	}
-	k.says("", "queue limit jobs --rate 5/1M", "M means minutes")
 	k.says("a\rb\r", "queue send jobs", "carriage return alone")
 	k.says("a\rb\r\nc\r\n", "queue send jobs", "!warning")
 	k.says(strings.Repeat("a\r", 99), "produce jobs --max-record 9", "carriage return alone")

@@ -13,7 +13,7 @@ import (
 
 // tiering is the flag of `topic create` and `topic alter` that makes a topic tiered.
 type tiering struct {
-	ArchiveAfter *cli.Lifetime `placeholder:"DURATION" help:"Records of this age leave the disks, and are read from the archive (sets remote.storage.enable and local.retention.ms)."`
+	ArchiveAfter *cli.Period `placeholder:"DURATION" help:"Records of this age leave the disks, and are read from the archive (sets remote.storage.enable and local.retention.ms)."`
 }
 
 // configs returns the configs of the pairs of --config, with those of --archive-after.

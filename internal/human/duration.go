@@ -5,6 +5,7 @@
 package human
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -22,7 +23,7 @@ var (
 	// isoDuration matches ISO 8601 without months and years, as Kafka's tools write it: P1DT12H.
 	isoDuration = regexp.MustCompile(`^p((?:[\d.]+[wd])*)(?:t((?:[\d.]+[hms])+))?$`)
 	// capitalM matches a number of months, minutes or millions.
-	capitalM = regexp.MustCompile(`^([\d.]+)\s*M$`)
+	capitalM = regexp.MustCompile(`^([\d.]*)\s*M$`)
 )
 
 // unitOf returns the length of a unit, or 0 for an unknown word.
@@ -81,22 +82,23 @@ func Duration(text string) (time.Duration, error) {
 	return time.Duration(total), nil
 }
 
-// Age reads a duration after which data is deleted or skipped. Unlike [Duration] it refuses 1M: a
-// user who means a month would lose all data after a minute.
+// Age is [Duration], but refuses 1M: a user who means a month would lose all data after a minute. It reads
+// every flag, and each setting after which data is deleted or skipped.
 func Age(text string) (time.Duration, error) {
-	if err := checkCapitalM(text); err != nil {
+	if err := CheckCapitalM(text); err != nil {
 		return 0, err
 	}
 	return Duration(text)
 }
 
-func checkCapitalM(text string) error {
+// CheckCapitalM refuses a duration such as 1M, which may be meant as months.
+func CheckCapitalM(text string) error {
 	found := capitalM.FindStringSubmatch(strings.TrimPrefix(strings.TrimSpace(text), "-"))
 	if found == nil {
 		return nil
 	}
-	count, _ := strconv.ParseFloat(found[1], 64)
-	return fmt.Errorf("%q could be minutes or months: write %sm or %gd", text, found[1], count*30)
+	count, _ := strconv.ParseFloat(cmp.Or(found[1], "1"), 64)
+	return fmt.Errorf("%q could be minutes or months: write %gm or %gd", text, count, count*30)
 }
 
 // Millis reads a number of milliseconds, or an [Age] with its unit.
@@ -104,7 +106,7 @@ func Millis(text string) (int64, error) {
 	if n, err := Number(text); err == nil {
 		return n, nil
 	}
-	if err := checkCapitalM(text); err != nil {
+	if err := CheckCapitalM(text); err != nil {
 		return 0, err
 	}
 	d, err := Duration(text)

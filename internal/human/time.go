@@ -36,7 +36,7 @@ func Time(text string, now time.Time, direction Direction) (time.Time, error) {
 		return at, nil
 	}
 	rest, direction = cutDirection(rest, direction)
-	if err := checkCapitalM(rest); err != nil {
+	if err := CheckCapitalM(rest); err != nil {
 		return time.Time{}, err
 	}
 	if d, err := Duration(rest); err == nil && d >= 0 && rest != "0" {

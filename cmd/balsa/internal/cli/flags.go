@@ -29,7 +29,7 @@ type Period time.Duration
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (p *Period) UnmarshalText(text []byte) error {
-	d, err := human.Duration(string(text))
+	d, err := human.Age(string(text))
 	if err == nil && d < 0 {
 		err = fmt.Errorf("%q must not be negative", text)
 	}
@@ -40,25 +40,14 @@ func (p *Period) UnmarshalText(text []byte) error {
 // Duration converts the period.
 func (p Period) Duration() time.Duration { return time.Duration(p) }
 
-// Lifetime is a period after which data is deleted, see [human.Age].
-type Lifetime struct{ Period }
-
-// UnmarshalText implements [encoding.TextUnmarshaler].
-func (l *Lifetime) UnmarshalText(text []byte) error {
-	if _, err := human.Age(string(text)); err != nil {
-		return err
-	}
-	return l.Period.UnmarshalText(text)
-}
-
-// Durations lets every flag that is a time.Duration have the units of [human.Duration].
+// Durations lets every flag that is a time.Duration be read by [human.Age].
 func Durations() kong.Option {
 	return kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(func(ctx *kong.DecodeContext, target reflect.Value) error {
 		var text string
 		if err := ctx.Scan.PopValueInto("duration", &text); err != nil {
 			return err
 		}
-		d, err := human.Duration(text)
+		d, err := human.Age(text)
 		if err == nil {
 			target.SetInt(int64(d))
 		}

@@ -34,7 +34,7 @@ type CreateCmd struct {
 	NoDeadLetters bool         `xor:"dead" help:"Delete failed messages instead of dead-lettering them."`
 	Ordered       bool         `help:"Deliver messages with the same key in order, one at a time."`
 	MaxInFlight   int          `placeholder:"N" help:"How many messages of a partition can be in flight (default: the broker's)."`
-	TTL           cli.Lifetime `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
+	TTL           cli.Period   `name:"ttl" placeholder:"DURATION" help:"How long a message waits at most, such as 12h or 7d (default: without limit)."`
 	Deduplicate   string       `placeholder:"id|content" help:"Store a message only once if its id (see queue send --deduplication-id), or also its content, is repeated within the window."`
 	Window        cli.Period   `placeholder:"DURATION" help:"How long repeated messages are recognised (default: the broker's, 5m)."`
 	Unique        bool         `help:"Store no message while one with the same id is not done, however long that takes."`

@@ -24,7 +24,7 @@ func (c *CreateCmd) AfterApply(command *kong.Context) error {
 	c.Visibility = cmp.Or(c.Visibility, cli.Period(queueing.SQSVisibilitySeconds*time.Second))
 	c.MaxInFlight = cmp.Or(c.MaxInFlight, queueing.SQSMaxInFlight)
 	if !given("ttl") {
-		c.TTL.Period = cli.Period(queueing.SQSRetentionSeconds * time.Second)
+		c.TTL = cli.Period(queueing.SQSRetentionSeconds * time.Second)
 	}
 	if !given("fair") {
 		c.Fair = !c.Ordered && !queueing.IsFifo(c.Name)

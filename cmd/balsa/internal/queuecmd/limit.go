@@ -10,6 +10,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/connect"
+	"balsa/internal/human"
 	"balsa/protocol/queue"
 	"balsa/protocol/rules/keylimit"
 )
@@ -34,7 +35,11 @@ func (l *keyLimits) check() error {
 	if _, err := keylimit.ParseInFlight(l.PerKey); err != nil && l.PerKey != "" {
 		return cli.Usagef("", "--per-key: %w", err)
 	}
-	if _, err := keylimit.ParseRate(l.Rate); err != nil && l.Rate != "" {
+	_, err := keylimit.ParseRate(l.Rate)
+	if _, period, _ := strings.Cut(l.Rate, "/"); err == nil {
+		err = human.CheckCapitalM(period)
+	}
+	if err != nil && l.Rate != "" {
 		return cli.Usagef("", "--rate: %w", err)
 	}
 	return nil
