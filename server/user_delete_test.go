@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,11 +30,15 @@ func TestOwnerStaysUntilItsThingsAreAdopted(t *testing.T) {
 	)
 	ctx, client := t.Context(), d.server.Client(access.Caller{Principal: acl.User("root"), Host: "/127.0.0.1"})
 	root := &operator.Cluster{Client: client, Broker: func(id int32) kmsg.Requestor { return client.Broker(int(id)) }}
-	rights, err := root.ACLsOf(ctx, "ann")
-	d.check(err)
+	ofAnn := func() []acl.Binding {
+		all, err := root.ACLs(ctx)
+		d.check(err)
+		return slices.DeleteFunc(all, func(b acl.Binding) bool { return b.Principal != "User:ann" })
+	}
+	rights := ofAnn()
 	denial := rights[0]
 	denial.Name, denial.Allow = "secret", false
-	_, err = root.AddACLs(ctx, []acl.Binding{denial}, false)
+	_, err := root.AddACLs(ctx, []acl.Binding{denial}, false)
 	d.check(err)
 
 	_, removal := root.RemoveACLs(ctx, rights, false)
@@ -62,8 +67,8 @@ func TestOwnerStaysUntilItsThingsAreAdopted(t *testing.T) {
 		d.check(root.Adopt(ctx, queue.New(client), thing))
 	}
 	d.check(root.DeleteUser(ctx, "ann"))
-	if left, err := root.ACLsOf(ctx, "ann"); err != nil || len(left) != 1 || left[0] != denial {
-		t.Errorf("a later user of the name has the ACLs %v, %v", left, err)
+	if left := ofAnn(); len(left) != 1 || left[0] != denial {
+		t.Errorf("a later user of the name has the ACLs %v", left)
 	}
 }
 

@@ -36,9 +36,13 @@ func TestArchiveInStatusAndDoctor(t *testing.T) {
 		h.Archive = &protocol.ArchiveHealth{
 			Location: "s3://b/p", Segments: 2, Bytes: 1 << 30, Backup: true, BackupRetention: human.Day, BackupLag: 4 * time.Second,
 		}
+		h.Archive.BackupPoint = time.Unix(1_800_000_000, 0).UTC()
+		if failing {
+			h.Archive.BackupLag = time.Minute
+		}
 		if failing && node > 0 {
 			h.Archive.Failures = []protocol.ArchiveFailure{{Activity: "upload", Subject: "t-0", Cause: "403 \x1b[2J", Since: h.Now.Add(-time.Minute)}}
-			h.Archive.PendingBytes, h.Archive.BackupLag = 1<<20, time.Minute
+			h.Archive.PendingBytes = 1 << 20
 		}
 		if node == 2 {
 			h.DiskFullIn = human.Day

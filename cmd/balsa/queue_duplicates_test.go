@@ -90,8 +90,8 @@ func TestInputsThatMislead(t *testing.T) {
 	t.Parallel()
 	k := newBalsa(t)
 	k.must("", "queue", "create", "jobs")
-	for _, line := range []string{"send jobs x --delay 6M", "receive jobs --wait 6M", "limit jobs --rate 5/M"} {
-		k.try("", "queue "+line).exits(cli.ExitUsage, "could be minutes or months")
+	for _, line := range []string{"send jobs x --delay 6M", "create jobs --ttl 6M", "limit jobs --rate 5/M"} {
+		k.try("", strings.Fields("queue "+line)...).exits(cli.ExitUsage, "could be minutes or months")
 	}
 	for _, six := range []string{"6m", "PT6M", "6MIN", "6MS"} {
 		k.says("", "queue send jobs 6M --delay "+six, "!warning", "sent 1")

@@ -49,7 +49,7 @@ func TestSourcesOfSettings(t *testing.T) {
 	}
 	s.commands("policy delete p")
 	s.says("", "queue describe q", "operator policy 'cap'", "argument")
-	s.says("", "queue describe q -o json", `"max-messages"`, `"name": "queue.max.messages"`, `"policy": "cap"`)
+	s.says("", "queue describe q -o json", `"max-messages"`, `"policy": "cap"`)
 	s.run(file, "import", "rabbitmq", "-")
 	s.must("", "queue", "purge", "q", "--yes") // its output depends on when the dropped message is deleted
 	s.run(file, "import", "rabbitmq", "-")

@@ -51,7 +51,7 @@ type serverCmd struct {
 	Peers            string `group:"Settings" placeholder:"ID@HOST:PORT,..." help:"All nodes of the cluster, this one included; none: a single node."`
 	Join             string `group:"Settings" placeholder:"HOST:PORT,..." help:"Peer addresses of a cluster that this node joins if it has no data."`
 	Rack             string `group:"Settings" placeholder:"NAME" help:"Rack or zone of this node; replicas spread over racks."`
-	AutoCreateTopics bool   `group:"Settings" aliases:"auto-create" negatable:"" help:"Create a topic when a client first uses it (default true)."`
+	AutoCreateTopics bool   `group:"Settings" negatable:"" help:"Create a topic when a client first uses it (default true)."`
 	NumPartitions    string `group:"Settings" placeholder:"N" help:"Partitions of a topic that is created without a number (default 1)."`
 	Secure           bool   `group:"Settings" negatable:"" help:"TLS, users and ACLs; the cluster makes its own certificates, see docs/security.md."`
 	Archive          string `group:"Settings" placeholder:"PLACE" help:"Where old segments and the backup go: s3://bucket/prefix or a folder, see docs/archive.md."`

@@ -25,8 +25,8 @@ func newAuthority(t *testing.T) string {
 // Nodes with the same CA and password need no token, in whatever order they start.
 func TestGivenSecrets(t *testing.T) {
 	withProfiles(t)
-	t.Setenv(authorityVariable+"_FILE", writeFile(t, "authority.pem", newAuthority(t)))
-	t.Setenv(passwordVariable, "first\n")
+	t.Setenv("BALSA_CLUSTER_CA_FILE", writeFile(t, "authority.pem", newAuthority(t)))
+	t.Setenv("BALSA_ADMIN_PASSWORD", "first\n")
 	n := (&backedUp{kafka: &kafka{T: t}}).newNodes()
 	n.archive = ""
 	as := func(password string) string {
@@ -42,14 +42,14 @@ func TestGivenSecrets(t *testing.T) {
 	if err := os.RemoveAll(n.dataDir(6)); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv(authorityVariable, newAuthority(t))
+	t.Setenv("BALSA_CLUSTER_CA", newAuthority(t))
 	n.refused(6, "--secure", "has another CA than BALSA_CLUSTER_CA")
 	if _, err := os.Stat(n.dataDir(6)); err == nil {
 		t.Error("the refused node has stored something")
 	}
 
 	// A node with data keeps its CA, and takes the new password.
-	t.Setenv(passwordVariable, "second")
+	t.Setenv("BALSA_ADMIN_PASSWORD", "second")
 	stop()
 	n.start(4, "--secure")
 	n.eventually("topic list" + as("second"))

@@ -133,8 +133,7 @@ func (c *userCreateKeyCmd) create(ctx context.Context, client *kgo.Client) (acce
 		return accessKey{}, fmt.Errorf("create an access key: %w", err)
 	case resp.MaxTimestamp != metadata.Never: // an ordinary delegation token, which ends
 		_ = expireToken(ctx, client, resp.HMAC)
-		return accessKey{}, cli.Failf("upgrade all nodes to this release of balsa",
-			"these brokers give out no access keys")
+		return accessKey{}, cli.Failf("only balsa has them", "these brokers give out no access keys")
 	}
 	return accessKey{
 		ID: resp.TokenID, Secret: base64.StdEncoding.EncodeToString(resp.HMAC), User: resp.PrincipalName,

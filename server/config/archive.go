@@ -9,16 +9,16 @@ import (
 // Archive configures the store outside the cluster that gets old segments and the backup. All nodes
 // of a cluster need the same archive, key and backup settings.
 type Archive struct {
-	ArchiveLocation    string        `yaml:"archive" koanf:"archive" help:"Where old segments and the backup go: s3://bucket/prefix, or a folder that all nodes share. Credentials are found as the AWS tools find them."`
-	ArchiveEndpoint    string        `yaml:"archive-endpoint" koanf:"archive-endpoint" help:"URL of a store other than Amazon S3, such as https://minio.example.com:9000."`
-	ArchiveRegion      string        `yaml:"archive-region" koanf:"archive-region" help:"The bucket's region. Without it, AWS_REGION counts."`
-	ArchivePathStyle   bool          `yaml:"archive-path-style" koanf:"archive-path-style" help:"Names the bucket in the path of requests instead of the host name, as many stores other than Amazon S3 need it."`
-	ArchiveKeyFile     string        `yaml:"archive-key-file" koanf:"archive-key-file" help:"A file from age-keygen. Every object of the archive is encrypted with its key. Without that key nothing can be read or restored."`
-	ArchiveAfter       time.Duration `yaml:"archive-after" koanf:"archive-after" help:"Makes all topics tiered, except compacted ones and queues: records of this age leave the disks, and are read from the archive. 0: only topics with remote.storage.enable are tiered."`
-	ArchiveCacheBytes  int64         `yaml:"archive-cache-bytes" koanf:"archive-cache-bytes" unit:"bytes" help:"The most space in the data directory for records that were read from the archive. They take at most half of the free space."`
-	ArchiveDeleteDelay time.Duration `yaml:"archive-delete-delay" koanf:"archive-delete-delay" help:"How long the archive keeps the segments of a deleted topic if there is no backup."`
-	Backup             bool          `yaml:"backup" koanf:"backup" help:"Keeps a continuous backup of the whole cluster in the archive. It is at most 10 s behind while the store keeps up and all partitions have leaders."`
-	BackupRetention    time.Duration `yaml:"backup-retention" koanf:"backup-retention" help:"How far back a restore can go."`
+	ArchiveLocation    string        `yaml:"archive" help:"Where old segments and the backup go: s3://bucket/prefix, or a folder that all nodes share. Credentials are found as the AWS tools find them."`
+	ArchiveEndpoint    string        `yaml:"archive-endpoint" help:"URL of a store other than Amazon S3, such as https://minio.example.com:9000."`
+	ArchiveRegion      string        `yaml:"archive-region" help:"The bucket's region. Without it, AWS_REGION counts."`
+	ArchivePathStyle   bool          `yaml:"archive-path-style" help:"Names the bucket in the path of requests instead of the host name, as many stores other than Amazon S3 need it."`
+	ArchiveKeyFile     string        `yaml:"archive-key-file" help:"A file from age-keygen. Every object of the archive is encrypted with its key. Without that key nothing can be read or restored."`
+	ArchiveAfter       time.Duration `yaml:"archive-after" help:"Makes all topics tiered, except compacted ones and queues: records of this age leave the disks, and are read from the archive. 0: only topics with remote.storage.enable are tiered."`
+	ArchiveCacheBytes  int64         `yaml:"archive-cache-bytes" unit:"bytes" help:"The most space in the data directory for records that were read from the archive. They take at most half of the free space."`
+	ArchiveDeleteDelay time.Duration `yaml:"archive-delete-delay" help:"How long the archive keeps the segments of a deleted topic if there is no backup."`
+	Backup             bool          `yaml:"backup" help:"Keeps a continuous backup of the whole cluster in the archive. It is at most 10 s behind while the store keeps up and all partitions have leaders."`
+	BackupRetention    time.Duration `yaml:"backup-retention" help:"How far back a restore can go."`
 }
 
 func defaultArchive() Archive {

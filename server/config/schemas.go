@@ -7,10 +7,10 @@ import (
 
 // Schemas name a schema registry that the console uses in place of the built-in one.
 type Schemas struct {
-	SchemaRegistry             string `yaml:"schema-registry" koanf:"schema-registry" help:"URL of another schema registry, with which the console reads and writes records."`
-	SchemaRegistryUser         string `yaml:"schema-registry-user" koanf:"schema-registry-user" help:"User at the schema registry."`
-	SchemaRegistryPasswordFile string `yaml:"schema-registry-password-file" koanf:"schema-registry-password-file" help:"File with the password of schema-registry-user."`
-	SchemaRegistryCAFile       string `yaml:"schema-registry-ca-file" koanf:"schema-registry-ca-file" help:"Certificate of the schema registry's CA; without it, the system's."`
+	SchemaRegistry             string `yaml:"schema-registry" help:"URL of another schema registry, with which the console reads and writes records."`
+	SchemaRegistryUser         string `yaml:"schema-registry-user" help:"User at the schema registry."`
+	SchemaRegistryPasswordFile string `yaml:"schema-registry-password-file" help:"File with the password of schema-registry-user."`
+	SchemaRegistryCAFile       string `yaml:"schema-registry-ca-file" help:"Certificate of the schema registry's CA; without it, the system's."`
 }
 
 // validateRegistry leaves the URL out of its errors, because it may contain a password.

@@ -13,58 +13,61 @@ import (
 type Security struct {
 	// Listeners are the addresses for Kafka clients, in place of Listen and Advertise. See
 	// [ParseListeners] for their form. Code should use [Config.ClientListeners].
-	Listeners []Listener `yaml:"listeners" koanf:"listeners" kafka:"listeners"`
+	Listeners []Listener `yaml:"listeners" kafka:"listeners"`
 	// AdvertisedListeners and ProtocolMap are Kafka's way to write two options of a listener:
 	// NAME://host:port,... and NAME:PROTOCOL,...
-	AdvertisedListeners string `yaml:"advertised-listeners" koanf:"advertised-listeners" kafka:"advertised.listeners"`
-	ProtocolMap         string `yaml:"listener-security-protocol-map" koanf:"listener-security-protocol-map" kafka:"listener.security.protocol.map"`
+	AdvertisedListeners string `yaml:"advertised-listeners" kafka:"advertised.listeners"`
+	ProtocolMap         string `yaml:"listener-security-protocol-map" kafka:"listener.security.protocol.map"`
 
 	// ExtraNames are names under which clients reach the node through a load balancer or a proxy.
-	ExtraNames []string `yaml:"extra-names" koanf:"extra-names" help:"More host names and IP addresses of this node, such as a load balancer's; * stands for a name's first part. The console answers to them, and with secure the certificate has them."`
+	ExtraNames []string `yaml:"extra-names" help:"More host names and IP addresses of this node, such as a load balancer's; * stands for a name's first part. The console answers to them, and with secure the certificate has them."`
 
-	TLSCert       string `yaml:"tls-cert" koanf:"tls-cert" kafka:"ssl.keystore.location"`             // file with the certificate chain in PEM
-	TLSKey        string `yaml:"tls-key" koanf:"tls-key"`                                             // file with its private key in PEM
-	TLSClientCA   string `yaml:"tls-client-ca" koanf:"tls-client-ca" kafka:"ssl.truststore.location"` // file with the authorities of clients' certificates
-	TLSClientAuth string `yaml:"tls-client-auth" koanf:"tls-client-auth" kafka:"ssl.client.auth"`     // none, requested, required
+	// file with the certificate chain in PEM
+	TLSCert string `yaml:"tls-cert" kafka:"ssl.keystore.location"`
+	TLSKey  string `yaml:"tls-key"` // file with its private key in PEM
+	// file with the authorities of clients' certificates
+	TLSClientCA   string `yaml:"tls-client-ca" kafka:"ssl.truststore.location"`
+	TLSClientAuth string `yaml:"tls-client-auth" kafka:"ssl.client.auth"` // none, requested, required
 	// TLSPrincipalMapping makes a user's name of the subject of a client's certificate.
-	TLSPrincipalMapping string `yaml:"tls-principal-mapping-rules" koanf:"tls-principal-mapping-rules" kafka:"ssl.principal.mapping.rules"`
+	TLSPrincipalMapping string `yaml:"tls-principal-mapping-rules" kafka:"ssl.principal.mapping.rules"`
 
 	// SASLMechanisms are offered by listeners without mechanisms of their own. Empty: all that suit
 	// the listener, see [Config.ClientListeners].
-	SASLMechanisms       []string      `yaml:"sasl-mechanisms" koanf:"sasl-mechanisms" kafka:"sasl.enabled.mechanisms"`
-	ConnectionsMaxReauth time.Duration `yaml:"connections-max-reauth" koanf:"connections-max-reauth" kafka:"connections.max.reauth.ms"` // 0: sessions do not end
+	SASLMechanisms []string `yaml:"sasl-mechanisms" kafka:"sasl.enabled.mechanisms"`
+	// 0: sessions do not end
+	ConnectionsMaxReauth time.Duration `yaml:"connections-max-reauth" kafka:"connections.max.reauth.ms"`
 
-	OAuthJWKS             string        `yaml:"oauth-jwks" koanf:"oauth-jwks" kafka:"sasl.oauthbearer.jwks.endpoint.url"` // URL or file
-	OAuthIssuer           string        `yaml:"oauth-issuer" koanf:"oauth-issuer" kafka:"sasl.oauthbearer.expected.issuer"`
-	OAuthAudience         []string      `yaml:"oauth-audience" koanf:"oauth-audience" kafka:"sasl.oauthbearer.expected.audience"`
-	OAuthScope            []string      `yaml:"oauth-scope" koanf:"oauth-scope" help:"The scopes that a token must have."`
-	OAuthSubjectClaim     string        `yaml:"oauth-subject-claim" koanf:"oauth-subject-claim" kafka:"sasl.oauthbearer.sub.claim.name"`
-	OAuthScopeClaim       string        `yaml:"oauth-scope-claim" koanf:"oauth-scope-claim" kafka:"sasl.oauthbearer.scope.claim.name"`
-	OAuthClockSkew        time.Duration `yaml:"oauth-clock-skew" koanf:"oauth-clock-skew" kafka:"sasl.oauthbearer.clock.skew.seconds"`
-	TokenMaxLifetime      time.Duration `yaml:"token-max-lifetime" koanf:"token-max-lifetime" kafka:"delegation.token.max.lifetime.ms"`
-	TokenExpiry           time.Duration `yaml:"token-expiry" koanf:"token-expiry" kafka:"delegation.token.expiry.time.ms"`
-	AuthenticationTimeout time.Duration `yaml:"authentication-timeout" koanf:"authentication-timeout" help:"How long the TLS handshake and the login of a client may take together."`
-	MaxUnauthenticated    int           `yaml:"max-unauthenticated" koanf:"max-unauthenticated" help:"The largest number of connections that have not logged in yet."`
-	UnauthenticatedIP     int           `yaml:"max-unauthenticated-per-ip" koanf:"max-unauthenticated-per-ip" help:"The same, from one address."`
+	OAuthJWKS             string        `yaml:"oauth-jwks" kafka:"sasl.oauthbearer.jwks.endpoint.url"` // URL or file
+	OAuthIssuer           string        `yaml:"oauth-issuer" kafka:"sasl.oauthbearer.expected.issuer"`
+	OAuthAudience         []string      `yaml:"oauth-audience" kafka:"sasl.oauthbearer.expected.audience"`
+	OAuthScope            []string      `yaml:"oauth-scope" help:"The scopes that a token must have."`
+	OAuthSubjectClaim     string        `yaml:"oauth-subject-claim" kafka:"sasl.oauthbearer.sub.claim.name"`
+	OAuthScopeClaim       string        `yaml:"oauth-scope-claim" kafka:"sasl.oauthbearer.scope.claim.name"`
+	OAuthClockSkew        time.Duration `yaml:"oauth-clock-skew" kafka:"sasl.oauthbearer.clock.skew.seconds"`
+	TokenMaxLifetime      time.Duration `yaml:"token-max-lifetime" kafka:"delegation.token.max.lifetime.ms"`
+	TokenExpiry           time.Duration `yaml:"token-expiry" kafka:"delegation.token.expiry.time.ms"`
+	AuthenticationTimeout time.Duration `yaml:"authentication-timeout" help:"How long the TLS handshake and the login of a client may take together."`
+	MaxUnauthenticated    int           `yaml:"max-unauthenticated" help:"The largest number of connections that have not logged in yet."`
+	UnauthenticatedIP     int           `yaml:"max-unauthenticated-per-ip" help:"The same, from one address."`
 
-	Authorize    bool     `yaml:"authorize" koanf:"authorize" kafka:"authorizer.class.name" help:"Whether ACLs are enforced."`
-	SuperUsers   []string `yaml:"super-users" koanf:"super-users" separator:";" kafka:"super.users"` // User:admin;User:x
-	AllowIfNoACL bool     `yaml:"allow-everyone-if-no-acl-found" koanf:"allow-everyone-if-no-acl-found" kafka:"allow.everyone.if.no.acl.found"`
+	Authorize    bool     `yaml:"authorize" kafka:"authorizer.class.name" help:"Whether ACLs are enforced."`
+	SuperUsers   []string `yaml:"super-users" separator:";" kafka:"super.users"` // User:admin;User:x
+	AllowIfNoACL bool     `yaml:"allow-everyone-if-no-acl-found" kafka:"allow.everyone.if.no.acl.found"`
 
 	// PeerTLS says whether brokers encrypt their connections and prove that they belong to the
 	// cluster: off, optional (for the change of a running cluster), required. Empty: required with
 	// Secure, and off without logins and ACLs. Other nodes with a peer port must set it.
-	PeerTLS     string `yaml:"peer-tls" koanf:"peer-tls" help:"TLS between nodes: off, optional (while a cluster changes) or required. Empty: required with secure, and off without logins and ACLs. Other nodes with a peer port must set it."`
-	PeerTLSCert string `yaml:"peer-tls-cert" koanf:"peer-tls-cert" help:"The file with the certificate that this node shows to the others, in PEM."`
-	PeerTLSKey  string `yaml:"peer-tls-key" koanf:"peer-tls-key" help:"The file with its private key."`
-	PeerTLSCA   string `yaml:"peer-tls-ca" koanf:"peer-tls-ca" help:"File with the CAs of peer certificates."`
+	PeerTLS     string `yaml:"peer-tls" help:"TLS between nodes: off, optional (while a cluster changes) or required. Empty: required with secure, and off without logins and ACLs. Other nodes with a peer port must set it."`
+	PeerTLSCert string `yaml:"peer-tls-cert" help:"The file with the certificate that this node shows to the others, in PEM."`
+	PeerTLSKey  string `yaml:"peer-tls-key" help:"The file with its private key."`
+	PeerTLSCA   string `yaml:"peer-tls-ca" help:"File with the CAs of peer certificates."`
 	// PeerTLSNames recognises the certificates of brokers by their DNS names and URIs, because the
 	// CA may also sign those of clients: {id} stands for the node id, * for any one part. By
 	// default it is balsa://broker/{id}.
-	PeerTLSNames []string `yaml:"peer-tls-names" koanf:"peer-tls-names" help:"How certificates name a node: {id} is its id, * any one part. Empty: balsa://broker/{id}."`
+	PeerTLSNames []string `yaml:"peer-tls-names" help:"How certificates name a node: {id} is its id, * any one part. Empty: balsa://broker/{id}."`
 	// Secure makes the certificates and the first user at the first start: TLS, SASL and ACLs
 	// without further settings.
-	Secure bool `yaml:"secure" koanf:"secure"`
+	Secure bool `yaml:"secure"`
 }
 
 // The values of Security.PeerTLS.

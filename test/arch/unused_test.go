@@ -26,7 +26,6 @@ var forTests = map[string]string{
 	"log/vfs.Mem.DropCache": faults, "log/vfs.Mem.Kill": faults,
 
 	"protocol/rules/bounds.Kinds":            "tests try each limit",
-	"protocol/client/loadgen.ProcessStopped": "the harness waits for a paused node",
 	"server.Server.Led":                      "the simulation checks the archive of each leader",
 	"server/control/leadership.View.Suspect": "the test of the probes needs replicas that are behind",
 }

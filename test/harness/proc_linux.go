@@ -115,7 +115,11 @@ func DiskWritten() (bytes, writes int64, err error) {
 }
 
 // Stopped says whether a process is stopped by SIGSTOP.
-func Stopped(pid int) (bool, error) { return loadgen.ProcessStopped(pid) }
+func Stopped(pid int) (bool, error) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	_, fields, _ := strings.CutLast(string(stat), ") ") // the program's name may contain anything
+	return strings.HasPrefix(fields, "T"), err
+}
 
 // Pause stops the process with SIGSTOP, and waits until it stands still.
 func (p *Process) Pause() error {

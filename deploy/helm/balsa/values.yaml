@@ -103,5 +103,3 @@ joinToken: ""
 joined: 0
 # With joined nodes, an upgrade restarts one set: nodes or joined. Helm prints the command for the other.
 restart: nodes
-# Set it to false for an image whose `balsa ready` lacks the flag --caught-up.
-awaitReplicas: true

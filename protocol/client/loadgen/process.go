@@ -16,7 +16,7 @@ import (
 const clockTick = time.Second / 100
 
 // These are indexes in the result of procStat. The manual, proc(5), numbers the same fields from 3.
-const statState, statUtime, statStime = 0, 11, 12
+const statUtime, statStime = 11, 12
 
 // ProcessCPUTime returns the user and system time that a process has used.
 func ProcessCPUTime(pid int) (time.Duration, error) {
@@ -33,12 +33,6 @@ func ProcessCPUTime(pid int) (time.Duration, error) {
 		total += time.Duration(ticks) * clockTick
 	}
 	return total, nil
-}
-
-// ProcessStopped says whether a process is stopped by SIGSTOP.
-func ProcessStopped(pid int) (bool, error) {
-	fields, err := procStat(pid)
-	return err == nil && fields[statState] == "T", err
 }
 
 // procStat returns the fields of /proc/PID/stat that follow the program's name.

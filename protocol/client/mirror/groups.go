@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"balsa/protocol/kafkaerr"
+	"balsa/protocol/rules/mirroring"
 )
 
 const (
@@ -105,7 +106,7 @@ func (r *offsetsRound) run(ctx context.Context) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(r.source)) {
 		if g := r.source[name]; strings.EqualFold(g.GroupType, "share") || g.ProtocolType == "share" {
 			shared = append(shared, name)
-		} else if name != NotesGroup {
+		} else if name != mirroring.NotesGroup {
 			names = append(names, name)
 		}
 	}
@@ -121,7 +122,7 @@ func (r *offsetsRound) run(ctx context.Context) (err error) {
 // tellVanished names the groups that look like copies, although the source lacks them.
 func (r *offsetsRound) tellVanished() {
 	vanished := slices.DeleteFunc(slices.Sorted(maps.Keys(r.target)), func(name string) bool {
-		return name == NotesGroup || r.target[name].ProtocolType != "" || r.source[name].Group != ""
+		return name == mirroring.NotesGroup || r.target[name].ProtocolType != "" || r.source[name].Group != ""
 	})
 	if len(vanished) > 0 {
 		r.tell("groups that the source does not have keep their offsets in the target: %s", Some(vanished))

@@ -15,11 +15,9 @@ import (
 	"balsa/protocol/rules/mirroring"
 )
 
-// NotesGroup is the group of the target whose offsets carry a note for each mirror. The notes tell how
-// old the copy is when the source is gone. They decide no offset, so their loss does no harm.
-const NotesGroup = mirroring.NotesGroup
-
-// note is the metadata of the group's offset in partition 0. Its times are in ms since 1970, or 0.
+// note is the metadata of the offset of mirroring.NotesGroup in a mirror's partition 0. The notes tell how
+// old the copy is when the source is gone. They decide no offset, so their loss does no harm. Their times
+// are in ms since 1970, or 0.
 type note struct {
 	Complete int64 `json:"complete,omitzero"` // the copy has all records that the source had then
 	Offsets  int64 `json:"offsets,omitzero"`  // the same for the groups' offsets
@@ -44,9 +42,9 @@ func (m *Mirror) loadNotes(ctx context.Context, topics []*topic) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	offsets, err := kadm.NewClient(m.Target).FetchOffsets(ctx, NotesGroup)
+	offsets, err := kadm.NewClient(m.Target).FetchOffsets(ctx, mirroring.NotesGroup)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return atTarget(fmt.Errorf("read the offsets of group %s: %w", NotesGroup, err))
+		return atTarget(fmt.Errorf("read the offsets of group %s: %w", mirroring.NotesGroup, err))
 	}
 	for _, t := range topics {
 		if lacks(t) {
@@ -93,7 +91,7 @@ func (m *Mirror) saveNotes(ctx context.Context) {
 		m.dropNotes(ctx, promoted)
 	}
 	clear(m.noted)
-	req := newCommit(NotesGroup)
+	req := newCommit(mirroring.NotesGroup)
 	for _, t := range topics {
 		if m.noted[t.name] = t.isMirror(); t.hasAll() && t.progress[0].read().end >= 0 {
 			for _, p := range t.progress {
@@ -124,10 +122,10 @@ func (m *Mirror) dropNotes(ctx context.Context, topics []string) {
 		set.Add(name, 0)
 	}
 	admin := kadm.NewClient(m.Target)
-	if _, err := admin.DeleteOffsets(ctx, NotesGroup, set); err != nil {
+	if _, err := admin.DeleteOffsets(ctx, mirroring.NotesGroup, set); err != nil {
 		return
 	}
-	if left, err := admin.FetchOffsets(ctx, NotesGroup); err == nil && len(left) == 0 {
-		_, _ = admin.DeleteGroup(ctx, NotesGroup) // an empty group expires too
+	if left, err := admin.FetchOffsets(ctx, mirroring.NotesGroup); err == nil && len(left) == 0 {
+		_, _ = admin.DeleteGroup(ctx, mirroring.NotesGroup) // an empty group expires too
 	}
 }

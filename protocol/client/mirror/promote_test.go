@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"balsa/protocol/rules/mirroring"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,7 +61,7 @@ func TestPromoteWaitsForTheSource(t *testing.T) {
 		w.want("promotion", *p, "{[t] [] true true [] 0 []}")
 		w.want("records", w.copied("t"), fmt.Sprint(w.read(sourceAddress, "t", 0)))
 		w.wantText(w.committed("g", "t"), "1/-1/")
-		w.want("the note", w.committed(NotesGroup, "t"), "none")
+		w.want("the note", w.committed(mirroring.NotesGroup, "t"), "none")
 	})
 }
 
@@ -87,7 +89,7 @@ func TestPromotionEndsTheCopyAndNamesForgottenWriters(t *testing.T) {
 
 		w.ok(w.mirror(only("u")).Promote(w.ctx, execute))
 		w.must(<-done)
-		w.want("the notes", w.committed(NotesGroup, "t")+w.committed(NotesGroup, "u"), "nonenone")
+		w.want("the notes", w.committed(mirroring.NotesGroup, "t")+w.committed(mirroring.NotesGroup, "u"), "nonenone")
 	})
 }
 

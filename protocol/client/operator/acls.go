@@ -39,13 +39,6 @@ func (c *Cluster) ACLs(ctx context.Context) ([]acl.Binding, error) {
 	return inOrder(found), nil
 }
 
-// ACLsOf returns the ACLs that name a user. They outlive the user, and a new user of that name has
-// them.
-func (c *Cluster) ACLsOf(ctx context.Context, user string) ([]acl.Binding, error) {
-	all, err := c.ACLs(ctx)
-	return slices.DeleteFunc(all, func(b acl.Binding) bool { return b.Principal != acl.User(user).String() }), err
-}
-
 // inOrder returns each ACL once, sorted by resource.
 func inOrder(bindings []acl.Binding) []acl.Binding {
 	return slices.Collect(new(acl.Set).With(bindings...).All())

@@ -20,8 +20,11 @@ func TestJudgeArchive(t *testing.T) {
 		want   string // the beginnings of the problems
 	}{
 		"fine, with two spellings": {func(_, b *node) { b.Location = "/mnt/a/" }, ""},
-		"lag at the limit":         {func(a, _ *node) { a.BackupLag = maxBackupLag }, ""},
-		"lag beyond it":            {func(_, b *node) { b.BackupLag = maxBackupLag + time.Second }, "warning: the backup is 31s behind"},
+		"lag at the limit":         {func(a, b *node) { a.BackupLag, b.BackupLag = maxBackupLag, maxBackupLag }, ""},
+		"lag beyond it": {
+			func(a, b *node) { a.BackupLag, b.BackupLag = time.Hour, maxBackupLag+time.Second },
+			"warning: the backup is 31s behind",
+		},
 		"no node has proof": {
 			func(a, b *node) { a.BackupUnconfirmed, b.BackupUnconfirmed, b.BackupLacking = true, true, "t-0" },
 			"warning: the backup is not confirmed: no node has proof that a restore would be whole; it lacks t-0",
@@ -64,7 +67,7 @@ func TestJudgeArchive(t *testing.T) {
 			func(a, _ *node) { a.Failures = fails("polish", "", 0) }, "fault: the archive's activity polish has failed on node 1",
 		},
 	} {
-		a := node{Location: "/mnt/a", Backup: true, BackupRetention: time.Hour}
+		a := node{Location: "/mnt/a", Backup: true, BackupRetention: time.Hour, BackupPoint: now}
 		b := a
 		test.change(&a, &b)
 		// Node 3 does not answer, and node 4 does not know of the archive yet.

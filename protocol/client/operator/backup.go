@@ -46,15 +46,13 @@ func (a *Archive) judgeBackupSettings(reports []*protocol.Health) {
 }
 
 // findPoint takes the best proof, because each is about the whole cluster. A proof from before a
-// known loss does not count. Nodes of earlier releases speak only of their own partitions, so of
-// them the worst counts.
+// known loss does not count. Without a proof the worst lag counts.
 func (a *Archive) findPoint(reports []*protocol.Health, loss *protocol.BackupLoss) {
 	var lag time.Duration
 	var best *protocol.ArchiveHealth
-	earlier := true
 	for _, h := range reports {
 		n := h.Archive
-		lag, earlier = max(lag, n.BackupLag), earlier && !n.BackupUnconfirmed && n.BackupPoint.IsZero()
+		lag = max(lag, n.BackupLag)
 		proves := !n.BackupUnconfirmed && !n.BackupPoint.IsZero() && (loss == nil || n.BackupPoint.After(loss.To))
 		if proves && (best == nil || n.BackupLag < best.BackupLag) {
 			best = n
@@ -63,7 +61,7 @@ func (a *Archive) findPoint(reports []*protocol.Health, loss *protocol.BackupLos
 	if best != nil {
 		lag, a.BackupPoint = best.BackupLag, best.BackupPoint
 	}
-	a.BackupConfirmed, a.BackupLagSeconds = best != nil || earlier, lag.Round(time.Millisecond).Seconds()
+	a.BackupConfirmed, a.BackupLagSeconds = best != nil, lag.Round(time.Millisecond).Seconds()
 }
 
 func (a *Archive) judgeBackup(reports []*protocol.Health) {

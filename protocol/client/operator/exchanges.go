@@ -59,7 +59,7 @@ func (c *Cluster) TopologyAround(ctx context.Context, queues *queue.Queues, n ro
 	return t, err
 }
 
-// aboutExchange adds tagged.Exchange to each DescribeCluster request. An earlier release ignores it.
+// aboutExchange adds tagged.Exchange to each DescribeCluster request.
 type aboutExchange struct {
 	kmsg.Requestor
 

@@ -65,9 +65,9 @@ func isolationRemedy() string {
 		"Otherwise " + Quorum{Stopped: true, Leaderless: true}.ControllerRemedy()
 }
 
-// SpaceRemedy says how to make space on a disk. A shorter retention is the last choice with an
+// spaceRemedy says how to make space on a disk. A shorter retention is the last choice with an
 // archive, because it deletes the archived records too. archive may be nil.
-func SpaceRemedy(archive *Archive) string {
+func spaceRemedy(archive *Archive) string {
 	switch {
 	case archive == nil:
 		return "delete topics, shorten their retention (`balsa topic alter NAME --config retention.ms=...`), " +
@@ -87,7 +87,7 @@ func (d Disk) Findings(node int32, archive *Archive) []Finding {
 		return []Finding{faultf("replace the disk; the log of the node says what failed",
 			"%s of node %d has failed", d.Dir, node)}
 	case d.Full():
-		return []Finding{faultf(SpaceRemedy(archive),
+		return []Finding{faultf(spaceRemedy(archive),
 			"the disk of node %d is full (%s): producing there is refused", node, d.Dir)}
 	}
 	return nil

@@ -59,8 +59,8 @@ type Backlog struct {
 	Queue string // the queue that the group works for; empty: none
 }
 
-// Rising says whether the backlog grows, or nobody works on it.
-func (b *Backlog) Rising() bool { return b.Trend == Growing || b.Trend == Stalled }
+// rising says whether the backlog grows, or nobody works on it.
+func (b *Backlog) rising() bool { return b.Trend == Growing || b.Trend == Stalled }
 
 // Letters is a dead-letter topic.
 type Letters struct {
@@ -197,9 +197,9 @@ func (c *Cluster) addBacklogs(ctx context.Context, f *Flow, groups []Group, kind
 
 func compareBacklogs(a, b Backlog) int {
 	switch {
-	case a.Rising() == b.Rising():
+	case a.rising() == b.rising():
 		return cmp.Compare(b.Backlog, a.Backlog)
-	case a.Rising():
+	case a.rising():
 		return -1
 	}
 	return 1

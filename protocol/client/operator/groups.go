@@ -29,7 +29,7 @@ const (
 // States of groups.
 const (
 	EmptyGroup = "Empty"
-	deadGroup  = "Dead" // older brokers describe a missing group like this
+	deadGroup  = "Dead" // older brokers of Kafka describe a missing group like this
 )
 
 // Group is a group of any type. A list has only Name, Type and State; Measure adds the rest.

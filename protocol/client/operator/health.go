@@ -190,7 +190,7 @@ func (c *Cluster) Survey(ctx context.Context, broker kmsg.Requestor) (*Health, e
 	if !h.Isolated && h.Controller >= 0 {
 		_ = dropExclusive(ctx, broker, metadata) // after an error they count as other topics do
 	}
-	h.Nodes, _ = listNodes(ctx, broker, metadata) // an older broker cannot list the fenced nodes
+	h.Nodes, _ = listNodes(ctx, broker, metadata) // an older Kafka cannot list the fenced nodes
 	for _, t := range topicsOf(metadata) {
 		if h.seesInternal = h.seesInternal || t.Internal; !t.Internal {
 			h.Topics++

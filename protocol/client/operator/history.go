@@ -15,8 +15,8 @@ import (
 	"balsa/protocol/tagged"
 )
 
-// History is the last hour of a topic or a group. An unknown number is -1. Apache Kafka and earlier
-// releases keep no history, and a request for it may fail: then all numbers are unknown.
+// History is the last hour of a topic or a group. An unknown number is -1. Apache Kafka keeps no history,
+// and a request for it may fail: then all numbers are unknown.
 type History struct {
 	// In and Out are the mean rates of the last minute. Out counts the messages that consumers have
 	// committed, or that workers have acknowledged or given up.

@@ -32,8 +32,8 @@ func (h History) EmptyIn() time.Duration {
 	return time.Duration(min(h.EmptySeconds, (3650*human.Day).Seconds())) * time.Second
 }
 
-// Outlook describes the trend of the backlog in a few words, such as "growing since 10:42".
-func (h History) Outlook(zone *time.Location) string {
+// outlook describes the trend of the backlog in a few words, such as "growing since 10:42".
+func (h History) outlook(zone *time.Location) string {
 	switch h.Trend {
 	case CaughtUp:
 		return "caught up"
@@ -112,7 +112,7 @@ func (h History) BacklogLine(name string, zone *time.Location) string {
 		return "history unknown"
 	}
 	return fmt.Sprintf("history of %s  %s  peak %.0f  in %s  out %s  %s",
-		name, chart, max(peak, float64(h.Backlog)), Rate(h.In), Rate(h.Out), h.Outlook(zone))
+		name, chart, max(peak, float64(h.Backlog)), Rate(h.In), Rate(h.Out), h.outlook(zone))
 }
 
 // TrafficLine describes the history of a topic for a terminal.

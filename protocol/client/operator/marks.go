@@ -30,8 +30,6 @@ type Marks struct {
 	// Complete is false if further marks may apply: the client may not describe the topic's configs,
 	// or the broker does not tell.
 	Complete bool `json:"complete"`
-
-	configsKnown bool
 }
 
 // DeadLetters names the sources of a dead-letter topic that the client may describe.
@@ -91,18 +89,17 @@ func (c *Cluster) Marks(ctx context.Context, topics ...Topic) map[string]Marks {
 		names[i] = topics[i].Name
 	}
 	marks := make(map[string]Marks, len(topics))
-	untold := map[string]bool{} // an earlier balsa has dead letters, but does not name their topics
-	var allowed []string        // a refusal would be a line in the audit log
+	var allowed []string // a refusal would be a line in the audit log
 	own := c.QueueNames(ctx, names...)
 	for _, t := range c.taggedTopics(ctx, names) {
 		name := text(t.Topic)
-		isQueue, ofBalsa := protocol.CountTag(&t.UnknownTags, tagged.IsQueue)
+		isQueue, _ := protocol.CountTag(&t.UnknownTags, tagged.IsQueue)
 		m := Marks{Queue: isQueue == 1, AMQPQueue: own.Other(name), Mirror: MirrorOf(&t)}
 		var sources queueing.Sources
 		if json.Unmarshal(protocol.BytesTag(&t.UnknownTags, tagged.Sources), &sources) == nil {
 			m.DeadLetters = new(DeadLetters(sources))
 		}
-		marks[name], untold[name] = m, ofBalsa && !protocol.HasTag(&t.UnknownTags, tagged.Sources)
+		marks[name] = m
 		if t.AuthorizedOperations <= 0 || t.AuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) != 0 {
 			allowed = append(allowed, name)
 		}
@@ -110,7 +107,7 @@ func (c *Cluster) Marks(ctx context.Context, topics ...Topic) map[string]Marks {
 	for name, values := range c.kindConfigs(ctx, allowed) {
 		m := marks[name]
 		m.Queue, m.Compacted, m.Tiered = values.hasPolicy(queue.AckPolicy), values.hasPolicy("compact"), values.tiered()
-		m.configsKnown, m.Complete = true, !untold[name]
+		m.Complete = true
 		marks[name] = m
 	}
 	c.resolveSources(ctx, marks)

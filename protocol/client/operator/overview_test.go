@@ -51,18 +51,18 @@ func TestRankConfigs(t *testing.T) {
 	}
 }
 
-// Kafka and earlier releases tell only the size on disk.
+// Kafka tells only the size on disk.
 func TestSizeWithoutTotal(t *testing.T) {
 	topic := topicWith("t", 1)
 	sizes := map[Partition]replicaSize{{"t", 0}: {496, -1}}
-	totals := map[Marks]int64{{configsKnown: true}: 496, {configsKnown: true, Tiered: true}: -1, {}: -1}
+	totals := map[Marks]int64{{Complete: true}: 496, {Complete: true, Tiered: true}: -1, {}: -1}
 	for marks, want := range totals {
 		if s := summarize(&topic, marks, nil, sizes); s.Bytes != want || s.LocalBytes != 496 {
 			t.Errorf("%+v: %+v", marks, s)
 		}
 	}
 	topic = topicWith("t", 2)
-	if s := summarize(&topic, Marks{configsKnown: true}, nil, sizes); s.Storage() != "size unknown" {
+	if s := summarize(&topic, Marks{Complete: true}, nil, sizes); s.Storage() != "size unknown" {
 		t.Errorf("with a leader that does not answer: %s", s.Storage())
 	}
 }

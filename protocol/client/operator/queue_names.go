@@ -44,9 +44,6 @@ func (n QueueNames) Other(topic string) string {
 	return n.Label(topic)
 }
 
-// Mark returns a note to show beside the name of a topic, or "" if AMQP has no other name for it.
-func (n QueueNames) Mark(topic string) string { return amqpMark(n.Other(topic)) }
-
 func amqpMark(label string) string {
 	if label == "" {
 		return ""

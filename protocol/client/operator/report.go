@@ -44,7 +44,7 @@ func (r Report) SpaceFindings(archive *Archive) []Finding {
 	if r.DiskFullIn <= 0 || r.DiskFullIn >= minDiskTime {
 		return nil
 	}
-	return []Finding{warningf(SpaceRemedy(archive),
+	return []Finding{warningf(spaceRemedy(archive),
 		"the disk of node %d will be full in %s, if it goes on like this", r.ID, human.Roughly(r.DiskFullIn))}
 }
 

@@ -31,7 +31,7 @@ type Size struct {
 
 // SetMessages sets Messages and UpperBound from the number of offsets in use.
 func (s *Summary) SetMessages(offsets int64) {
-	s.Messages, s.UpperBound = offsets, offsets > 0 && (s.Marks.Queue || s.Marks.Compacted || !s.Marks.configsKnown)
+	s.Messages, s.UpperBound = offsets, offsets > 0 && (s.Marks.Queue || s.Marks.Compacted || !s.Marks.Complete)
 }
 
 // Storage says how large the topic is, and how much of it is on disk if that is not all.
@@ -72,7 +72,7 @@ func summarize(t *Topic, m Marks, extents Extents, sizes map[Partition]replicaSi
 		if !known {
 			size = replicaSize{queueing.UnknownLag, queueing.UnknownLag}
 		}
-		if size.total < 0 && m.configsKnown && !m.Tiered {
+		if size.total < 0 && m.Complete && !m.Tiered {
 			size.total = size.local
 		}
 		s.LocalBytes, s.Bytes = queueing.AddLag(s.LocalBytes, size.local), queueing.AddLag(s.Bytes, size.total)

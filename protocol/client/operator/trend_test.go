@@ -46,7 +46,7 @@ func TestOutlook(t *testing.T) {
 		"growing all the time":  {sampled(10, 400, 800), "growing since 10:00 or earlier"},
 		"stalled across a gap":  {sampled(0, 0, 7, -1, -1, -1, -1, -1, 7, 7), "stalled since 10:01"},
 	} {
-		if got := tc.Outlook(time.UTC); got != tc.want {
+		if got := tc.outlook(time.UTC); got != tc.want {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
 		}
 	}

@@ -148,7 +148,7 @@ func (c *Cluster) Unregister(ctx context.Context, id int32) error {
 	if err != nil && !errors.Is(err, kerr.BrokerIDNotRegistered) {
 		return err
 	}
-	voters, err := c.Voters(ctx) // a broker of an older release answers before the vote is gone
+	voters, err := c.Voters(ctx) // a node that is not registered may still vote
 	if slices.Contains(voters, id) {
 		return ErrStillVotes
 	}

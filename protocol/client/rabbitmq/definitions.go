@@ -18,8 +18,8 @@ import (
 	"balsa/protocol/rules/routing"
 )
 
-// MaxBytes bounds a file of definitions. A queue with a binding takes about 300 bytes.
-const MaxBytes = 32 << 20
+// maxBytes bounds a file of definitions. A queue with a binding takes about 300 bytes.
+const maxBytes = 32 << 20
 
 // definitions is an export. In that of a single virtual host, no element has a VHost.
 type definitions struct {
@@ -85,12 +85,12 @@ type parameter struct {
 type permission struct{ VHost, User string }
 
 func readDefinitions(input io.Reader) (d definitions, _ error) {
-	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(input), MaxBytes+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(input), maxBytes+1))
 	if err != nil {
 		return d, err
 	}
-	if len(text) > MaxBytes {
-		return d, fmt.Errorf("they are larger than %s: export one virtual host at a time", human.Bytes(MaxBytes))
+	if len(text) > maxBytes {
+		return d, fmt.Errorf("they are larger than %s: export one virtual host at a time", human.Bytes(maxBytes))
 	}
 	err = json.Unmarshal(text, &d)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {

@@ -133,8 +133,8 @@ func TestRead(t *testing.T) {
 		{arguments(`"a"`), "must be a JSON object"},
 		{arguments(`{"` + strings.Repeat("n", 256) + `":1}`), "longer than 255 bytes"},
 		{arguments(strings.Repeat(`{"a":`, amqp.MaxDepth) + "1" + strings.Repeat("}", amqp.MaxDepth)), "nested"},
-		{q + strings.Repeat(" ", MaxBytes-len(q)-1) + "}", "q classic []"},
-		{q + strings.Repeat(" ", MaxBytes-len(q)) + "}", "larger than"},
+		{q + strings.Repeat(" ", maxBytes-len(q)-1) + "}", "q classic []"},
+		{q + strings.Repeat(" ", maxBytes-len(q)) + "}", "larger than"},
 	} {
 		if got := planned(test.text, "", nil); !strings.Contains(got, test.want) {
 			t.Errorf("%.200s: got %s, want %s", test.text, got, test.want)

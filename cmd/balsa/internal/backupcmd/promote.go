@@ -122,7 +122,7 @@ func (c *promoteCmd) awaitLeases(ctx context.Context, std *cli.Streams, r *runni
 			"the original still runs: %s renews the lease of node %d", h.Archive.Rival, h.Node)
 	}
 	if h := find(a, undecided); h != nil {
-		return nil, cli.Failf("all nodes must reach the store, and run a release that has timelines",
+		return nil, cli.Failf("all nodes must reach the store",
 			"node %d has not compared its data with the archive%s", h.Node, firstProblem(a))
 	}
 	return a, nil

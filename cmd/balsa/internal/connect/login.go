@@ -32,7 +32,7 @@ func (h *loginHook) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time
 }
 
 // loginError explains why a broker that answers does not serve this user. It returns nil if the
-// login is not known to be the cause. Old brokers close the connection where others send an error.
+// login is not known to be the cause. Old brokers of Kafka close the connection where others send an error.
 func (id *Identity) loginError(ctx context.Context, c Connector, address string, err error) error {
 	from := ""
 	if id.Profile != "" {

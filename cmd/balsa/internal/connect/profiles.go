@@ -266,12 +266,13 @@ func (p *Profile) Remove() error {
 
 // UnusedProfilePath returns path, or a numbered name beside it if that file exists.
 func UnusedProfilePath(path string) string {
-	return unusedPath(strings.TrimSuffix(path, suffix), suffix)
+	return numberedPath(strings.TrimSuffix(path, suffix), suffix, cli.FileExists)
 }
 
-func unusedPath(stem, ending string) string {
+// numberedPath returns the first of stem, stem-2, stem-3 and so on, with an ending, that is not taken.
+func numberedPath(stem, ending string, taken func(path string) bool) string {
 	path := stem + ending
-	for n := 2; cli.FileExists(path); n++ {
+	for n := 2; taken(path); n++ {
 		path = fmt.Sprintf("%s-%d%s", stem, n, ending)
 	}
 	return path
@@ -280,7 +281,7 @@ func unusedPath(stem, ending string) string {
 // KeepCopy copies the profile to a file beside it, which commands use only if --profile names it.
 func (p *Profile) KeepCopy() (path string, err error) {
 	copied := *p
-	copied.Path = unusedPath(p.Path+".old", "")
+	copied.Path = numberedPath(p.Path+".old", "", cli.FileExists)
 	return copied.Path, copied.Write()
 }
 
@@ -328,15 +329,12 @@ func (p *Profile) WriteCA() (file string, err error) {
 
 // caFile returns the file that has the profile's CA, or else an unused name for it.
 func (p *Profile) caFile() (file string, exists bool) {
-	stem := strings.TrimSuffix(p.Path, suffix) + "-ca"
-	file = stem + ".pem"
-	for n := 2; cli.FileExists(file); n++ {
-		if text, err := os.ReadFile(file); err == nil && p.CA != "" && bytes.Equal(text, p.certificates()) {
-			return file, true
-		}
-		file = fmt.Sprintf("%s-%d.pem", stem, n)
-	}
-	return file, false
+	file = numberedPath(strings.TrimSuffix(p.Path, suffix)+"-ca", ".pem", func(path string) bool {
+		text, err := os.ReadFile(path)
+		exists = err == nil && p.CA != "" && bytes.Equal(text, p.certificates())
+		return !exists && cli.FileExists(path)
+	})
+	return file, exists
 }
 
 // certificates returns the CA without any key or text that its file had.

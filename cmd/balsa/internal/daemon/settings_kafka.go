@@ -107,7 +107,7 @@ func givenVariables(environ []string) iter.Seq2[string, string] {
 func (k *kafkaVariables) add(name, value string, preferBitnami bool) {
 	rest, isBitnami := strings.CutPrefix(name, bitnamiPrefix)
 	key := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(rest, kafkaPrefix), "_", "."))
-	// These configs decide which records are deleted, and release 0.5 has taken them from Bitnami's variables.
+	// These configs decide which records are deleted, so the same variables must count in every image.
 	preferBitnami = preferBitnami || strings.HasPrefix(key, "log.")
 	switch other := k.names[key]; {
 	case other == "":

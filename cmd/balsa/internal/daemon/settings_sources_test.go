@@ -131,7 +131,6 @@ func TestVariablesOfBitnamisImage(t *testing.T) {
 	}
 }
 
-// Release 0.5 has kept these records, so an upgrade must not delete them.
 func TestBitnamisVariablesDecideAboutTheLogs(t *testing.T) {
 	environ := []string{
 		"KAFKA_CFG_LOG_RETENTION_HOURS=-1", "KAFKA_CFG_LOG_RETENTION_BYTES=-1", "KAFKA_CFG_LOG_CLEANUP_POLICY=compact",

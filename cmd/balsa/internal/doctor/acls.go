@@ -2,7 +2,8 @@ package doctor
 
 import "balsa/protocol/client/operator"
 
-// judgeACLs names the stored ACLs that cannot be enforced. Kafka and earlier releases accept them.
+// judgeACLs names the stored ACLs that cannot be enforced. Kafka accepts them, and a cluster may have
+// stored them.
 func (e *examination) judgeACLs() (found []finding) {
 	notes := operator.IneffectiveACLs(e.acls)
 	for _, note := range notes[:min(len(notes), maxOwnerFindings)] {

@@ -42,8 +42,7 @@ func (e *examination) judgeDisks() []finding {
 	return conclude("disks", fmt.Sprintf("at least %s free on each", human.Bytes(least)), found)
 }
 
-// judgeKeptLogs names the logs that the metadata does not explain. It says nothing if there are none,
-// because nodes of earlier releases do not tell.
+// judgeKeptLogs names the logs that the metadata does not explain. It says nothing if there are none.
 func judgeKeptLogs(all []node) []finding {
 	found := judgeEach(all, operator.Report.KeptLogFindings)
 	if len(found) == 0 {

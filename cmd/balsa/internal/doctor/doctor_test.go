@@ -73,13 +73,13 @@ func TestDoctorElsewhere(t *testing.T) {
 	testenv.Golden(t, "testdata/elsewhere.golden", text.String())
 }
 
-// Nodes of releases that do not tell their health look like Kafka's.
 func TestDoctorInTheMiddleOfAnUpgrade(t *testing.T) {
 	e := examination{nodes: []examinedNode{
-		{id: 1, visit: &visit{client: &kgo.Client{}, checkup: checkup{release: "Kafka v4.3"}}},
+		{id: 1, visit: &visit{client: &kgo.Client{}, checkup: checkup{release: "balsa 1.0"}}},
 		{id: 2, visit: &visit{client: &kgo.Client{}, checkup: checkup{release: "balsa 1.1", balsa: true, health: &protocol.Health{Node: 2}}}},
 	}}
-	if found := e.judgeReleases(); len(found) != 1 || found[0].Status != isWarning || found[0].Text != "an earlier balsa on node 1, balsa 1.1 on node 2" {
+	if found := e.judgeReleases(); len(found) != 1 || found[0].Status != isWarning ||
+		found[0].Text != "balsa 1.0 on node 1, balsa 1.1 on node 2" {
 		t.Errorf("%+v", found)
 	}
 }

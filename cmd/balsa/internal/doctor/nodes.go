@@ -93,16 +93,9 @@ func (e *examination) quorum() operator.Quorum {
 // judgeReleases finds upgrades that have not ended. They only warn: all releases serve clients.
 func (e *examination) judgeReleases() []finding {
 	nodes := operator.Releases{}
-	checkups := e.checkups()
-	tells := func(c *checkup) bool { return c.health != nil }
-	some := slices.ContainsFunc(slices.Collect(maps.Values(checkups)), tells)
-	for id, c := range checkups {
-		release := c.release
-		if some && !tells(c) && !c.withdrawn { // no cluster has brokers of Kafka and of balsa
-			release = "an earlier balsa"
-		}
-		if release != "" {
-			nodes.Add(release, id)
+	for id, c := range e.checkups() {
+		if c.release != "" {
+			nodes.Add(c.release, id)
 		}
 	}
 	releases := slices.Sorted(maps.Keys(nodes))
@@ -229,7 +222,7 @@ func judgeDescriptors(all []node) []finding {
 	return conclude("descriptors", "enough for files and connections", found)
 }
 
-// judgeLimits says nothing if no node is at a limit, because nodes of earlier releases do not tell.
+// judgeLimits says nothing if no node is at a limit.
 func judgeLimits(all []node) []finding {
 	found := judgeEach(all, operator.Report.LimitFindings)
 	if len(found) == 0 {

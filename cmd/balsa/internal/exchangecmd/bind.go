@@ -46,7 +46,7 @@ func (c *bindCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	return withSession(ctx, &c.Connection, func(ctx context.Context, s *session) error {
 		if err := s.cluster.Bind(ctx, s.Topology, b); err != nil {
-			return withHint(err, b)
+			return withHint(err)
 		}
 		fmt.Fprintf(std.Out, "bound %s to exchange %s\n", b.Destination, c.Name)
 		if e := s.Exchange(b.Source); e != nil && e.Type == routing.Topic && b.Key == "" {
@@ -77,7 +77,7 @@ func (c *unbindCmd) Run(ctx context.Context, std *cli.Streams) error {
 				"%s has no binding of %s with this key and these arguments", b.Source.AsExchange(), b.Destination)
 		}
 		if err := s.cluster.Unbind(ctx, s.Topology, b); err != nil {
-			return withHint(err, b)
+			return withHint(err)
 		}
 		fmt.Fprintf(std.Out, "unbound %s from exchange %s\n", b.Destination, c.Name)
 		return nil

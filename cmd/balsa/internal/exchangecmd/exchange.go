@@ -103,11 +103,11 @@ func withSessionAround(
 }
 
 func (s *session) do(ctx context.Context, verb routing.Verb, entry routing.Entry) error {
-	return withHint(s.cluster.AlterEntry(ctx, verb, entry), entry)
+	return withHint(s.cluster.AlterEntry(ctx, verb, entry))
 }
 
 // withHint adds a hint if err is the brokers' refusal of an entry. err may be nil.
-func withHint(err error, entry routing.Entry) error {
+func withHint(err error) error {
 	refusal, refused := errors.AsType[*amqp.Error](err)
 	if !refused {
 		return err

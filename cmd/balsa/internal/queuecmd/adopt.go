@@ -62,8 +62,7 @@ func (c *adoptCmd) adopt(ctx context.Context, std *cli.Streams, q *queueClient, 
 	}
 	deadLetters, err := q.Adopt(ctx, group, topic)
 	if errors.Is(err, queue.ErrNoOwners) {
-		return cli.Failf("only brokers with --secure or --authorize need owners; `balsa doctor` shows their releases",
-			"%w", err)
+		return cli.Failf("only brokers with --secure or --authorize need owners", "%w", err)
 	}
 	if err != nil {
 		return q.explain(ctx, err)

@@ -16,7 +16,6 @@ import (
 	"balsa/protocol/client/operator"
 	"balsa/protocol/kafkaerr"
 	"balsa/protocol/queue"
-	"balsa/protocol/rules/queueing"
 )
 
 // markDeadLetterQueue is the remedy if the brokers find no dead-letter queue behind an exchange.
@@ -71,29 +70,11 @@ func (c *describeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		d.Stats[i] = queueStatsRow{Stats: stats[i], Activity: a}
 	}
 	if c.JSON() {
-		d.Settings = withConfigNames(d.Settings)
 		return cli.PrintJSON(std.Out, d)
 	}
 	d.AMQP.AmendVisibility(&d.Setup)
 	d.print(std.Out)
 	return nil
-}
-
-// withConfigNames lists the limits of length and the priorities that are set a second time, with the
-// names and values of their configs. Scripts for release 0.4 look for those.
-func withConfigNames(settings []queue.Setting) []queue.Setting {
-	for _, s := range settings {
-		if row := queueing.SettingOf(
-			s.Name,
-		); row != nil && row.Listing == queueing.IfSet && row.Argument != "" &&
-			!s.Default {
-			if s.Name = s.Config; s.Value == "unlimited" || s.Value == "none" {
-				s.Value = row.Default
-			}
-			settings = append(settings, s)
-		}
-	}
-	return settings
 }
 
 func (d *queueDescription) print(w io.Writer) {

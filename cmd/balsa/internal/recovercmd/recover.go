@@ -96,8 +96,7 @@ func (c *Cmd) ask(ctx context.Context, std *cli.Streams, settings *config.Config
 	case err == nil || ctx.Err() != nil:
 		return plan, ctx.Err()
 	case errors.Is(err, raft.ErrNoService):
-		return plan, cli.Failf("try again, or upgrade the surviving nodes first",
-			"the node at %s is still starting, or runs an earlier release", address)
+		return plan, cli.Failf("try again", "the node at %s is still starting", address)
 	case kafkaerr.NotEncrypted.In(err.Error()):
 		return plan, cli.Failf("add the --config or --data-dir of that node, so that its certificate is used",
 			"the node at %s needs TLS", address)

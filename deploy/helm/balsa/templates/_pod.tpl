@@ -88,14 +88,12 @@ volumeMounts:
 {{- end }}
 
 {{- define "balsa.probes" -}}
-{{- if ne (toString .Values.awaitReplicas) "false" -}}
 # An upgrade goes on when this node has caught up. A restart would not shorten that, so it may take a week.
 startupProbe:
   exec: {command: [balsa, ready, --caught-up, "--admin-listen=:9292"]}
   periodSeconds: 5
   timeoutSeconds: 6
   failureThreshold: 120960
-{{ end -}}
 readinessProbe:
   exec: {command: [balsa, ready, "--admin-listen=:9292"]}
   periodSeconds: 5
