@@ -37,7 +37,7 @@ func jaasString(text string) string {
 // javaScriptString writes a string of JavaScript, which lacks Go's escapes \a and \U.
 func javaScriptString(text string) string {
 	var b strings.Builder
-	_ = cli.JSONEncoder(&b).Encode(text) // a Builder takes everything
+	_ = cli.PrintJSONLine(&b, text) // a Builder takes everything
 	return strings.TrimSuffix(b.String(), "\n")
 }
 

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +15,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/recordcmd"
+	"balsa/internal/textfile"
 	"balsa/protocol/client/operator"
 )
 
@@ -254,7 +255,7 @@ func TestClusterStatusJudges(t *testing.T) {
 
 func decode(t *testing.T, text string, into any) {
 	t.Helper()
-	if err := json.Unmarshal([]byte(text), into); err != nil {
+	if err := json.Unmarshal([]byte(text), into, textfile.LenientJSON); err != nil {
 		t.Fatalf("%v in %s", err, text)
 	}
 }

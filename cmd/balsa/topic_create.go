@@ -40,7 +40,7 @@ type createdTopic struct {
 	Name       string `json:"name"`
 	Partitions int32  `json:"partitions"`
 	Replicas   int16  `json:"replicas"`
-	Existed    bool   `json:"existed,omitempty"`
+	Existed    bool   `json:"existed,omitzero"`
 	Error      string `json:"error,omitempty"`
 }
 

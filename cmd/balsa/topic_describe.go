@@ -32,9 +32,9 @@ type describedTopic struct {
 	Partitions []describedPartition `json:"partitions"`
 	Configs    []describedConfig    `json:"configs"`
 	// ConfigsHidden says that the client may not describe the configs.
-	ConfigsHidden bool `json:"configs_hidden,omitempty"`
+	ConfigsHidden bool `json:"configs_hidden,omitzero"`
 
-	Traffic *operator.History `json:"traffic,omitempty"`
+	Traffic *operator.History `json:"traffic,omitzero"`
 
 	operator.Summary
 }
@@ -48,7 +48,7 @@ type describedPartition struct {
 	StartOffset int64   `json:"start_offset"` // -1: unknown
 	EndOffset   int64   `json:"end_offset"`   // -1: unknown
 	// LocalStartOffset is the first offset on the leader's disk; -1: unknown. Only tiered topics have it.
-	LocalStartOffset *int64 `json:"local_start_offset,omitempty"`
+	LocalStartOffset *int64 `json:"local_start_offset,omitzero"`
 }
 
 type describedConfig struct {

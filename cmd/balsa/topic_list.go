@@ -28,7 +28,7 @@ type listedTopic struct {
 	Replicas        int    `json:"replicas"`
 	UnderReplicated int    `json:"under_replicated"`
 	Leaderless      int    `json:"leaderless"`
-	Internal        bool   `json:"internal,omitempty"`
+	Internal        bool   `json:"internal,omitzero"`
 
 	Marks          operator.Marks `json:"marks"`
 	*operator.Size                // with --sizes

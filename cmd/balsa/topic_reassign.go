@@ -2,13 +2,14 @@ package main
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/textfile"
 	"balsa/protocol/client/operator"
 )
 
@@ -189,7 +190,7 @@ func readReassignment(path string, wanted map[operator.Partition][]int32) error 
 		return cli.Usagef("", "read reassignment: %w", err)
 	}
 	var file reassignmentFile
-	if err := json.Unmarshal(text, &file); err != nil {
+	if err := json.Unmarshal(text, &file, textfile.LenientJSON); err != nil {
 		return cli.Usagef("it is the format of kafka-reassign-partitions", "read reassignment %s: %w", path, err)
 	}
 	if file.Version != 1 {

@@ -34,7 +34,7 @@ type execution struct {
 
 type healthcheck struct {
 	Test                           []string
-	Interval, Timeout, StartPeriod time.Duration
+	Interval, Timeout, StartPeriod int64 // in nanoseconds
 }
 
 type rootFS struct {
@@ -61,7 +61,8 @@ func (i *image) config(layer string) imageConfig {
 			// The command names no address, because a flag would override the user's variables.
 			Cmd: []string{"server", "--in-container"},
 			Healthcheck: &healthcheck{
-				Test: []string{"CMD", "/usr/bin/balsa", "ready"}, Interval: 10 * time.Second, Timeout: 6 * time.Second, StartPeriod: time.Minute,
+				Test:     []string{"CMD", "/usr/bin/balsa", "ready"},
+				Interval: int64(10 * time.Second), Timeout: int64(6 * time.Second), StartPeriod: int64(time.Minute),
 			},
 			Volumes:    map[string]struct{}{dataDir: {}},
 			WorkingDir: dataDir,

@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"io/fs"
@@ -145,7 +145,7 @@ func (f *folder) copy(source fs.FS, name string) {
 }
 
 func (f *folder) json(value any) []byte {
-	text, err := json.Marshal(value)
+	text, err := json.Marshal(value, json.Deterministic(true))
 	if f.err == nil {
 		f.err = err
 	}

@@ -5,13 +5,15 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"balsa/internal/textfile"
 )
 
 // unpack returns the files of an archive by name.
@@ -67,7 +69,7 @@ func TestImageIsComplete(t *testing.T) {
 	}
 	decode := func(text []byte, into any) {
 		t.Helper()
-		if err := json.Unmarshal(text, into); err != nil {
+		if err := json.Unmarshal(text, into, textfile.LenientJSON); err != nil {
 			t.Fatalf("%v in %s", err, text)
 		}
 	}

@@ -22,7 +22,7 @@ type Created struct {
 	Name        string   `json:"name"`
 	Partitions  int32    `json:"partitions"`
 	Replicas    int16    `json:"replicas"`
-	Existed     bool     `json:"existed,omitempty"`
+	Existed     bool     `json:"existed,omitzero"`
 	Groups      []string `json:"groups"`
 	DeadLetters string   `json:"dead_letters,omitempty"`
 }

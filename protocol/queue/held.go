@@ -28,7 +28,7 @@ type Held struct {
 	Keys []HeldKey `json:"keys,omitempty"`
 	// IndexFull means that a leader's index of waiting messages is at its limit. Later messages wait
 	// until earlier ones are done.
-	IndexFull bool `json:"index_full,omitempty"`
+	IndexFull bool `json:"index_full,omitzero"`
 }
 
 // HeldKey is a key whose messages wait in one partition.

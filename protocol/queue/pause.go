@@ -30,7 +30,7 @@ type PauseResult struct {
 	Kept []string `json:"kept,omitempty"`
 	// Unconfirmed means that some leader did not confirm the change in time. It follows the change as
 	// soon as it has the cluster's metadata.
-	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	Unconfirmed bool `json:"unconfirmed,omitzero"`
 }
 
 // Pause stops the deliveries of a queue to a group, or to all groups that the client may describe if

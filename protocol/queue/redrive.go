@@ -45,19 +45,19 @@ type Redriven struct {
 	Queue     string   `json:"queue"`
 	From      []string `json:"dead_letter_topics"`
 	Moved     int      `json:"moved"`
-	Left      int      `json:"left"`               // not chosen
-	Truncated int      `json:"truncated"`          // of Left: without key and value, which were too large for the dead-letter topic
-	Homeless  int      `json:"homeless,omitempty"` // of Left: without DeadLetter.Queue, so they need RedriveOptions.To
-	Held      int64    `json:"in_flight"`          // locked by others, for example by a redrive that was killed
+	Left      int      `json:"left"`              // not chosen
+	Truncated int      `json:"truncated"`         // of Left: without key and value, which were too large for the dead-letter topic
+	Homeless  int      `json:"homeless,omitzero"` // of Left: without DeadLetter.Queue, so they need RedriveOptions.To
+	Held      int64    `json:"in_flight"`         // locked by others, for example by a redrive that was killed
 	Failed    int      `json:"failed"`
 	Seconds   float64  `json:"seconds"`
 	// Duplicates were deleted and not moved, because the queue has a message with the same id.
-	Duplicates int `json:"duplicates,omitempty"`
+	Duplicates int `json:"duplicates,omitzero"`
 	// Blocked, of Left, have the id of a message that is not done and cannot stand in for them: usually
 	// the message that died, which another group still holds. A later redrive moves them.
-	Blocked int `json:"blocked,omitempty"`
+	Blocked int `json:"blocked,omitzero"`
 	// Orphaned, of Left, are for a group that no longer reads the queue. They need AllGroups.
-	Orphaned int `json:"orphaned,omitempty"`
+	Orphaned int `json:"orphaned,omitzero"`
 }
 
 // Redrive moves dead letters back to their queue, or to another. Each is sent again as a new

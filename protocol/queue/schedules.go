@@ -45,7 +45,7 @@ type Schedule struct {
 
 	Paused bool `json:"paused"`
 	// SkipOverlap skips a tick while the message of the last tick waits or is in flight for any group.
-	SkipOverlap bool `json:"skip_overlap,omitempty"`
+	SkipOverlap bool `json:"skip_overlap,omitzero"`
 }
 
 // TickOf returns the name of the schedule that has sent a message, and the time for which it was due.

@@ -38,7 +38,7 @@ type GroupSetup struct {
 	// Settings are nil if the client may not see the group's configs. The fields below are then
 	// unknown, too.
 	Settings      []Setting      `json:"settings"`
-	Exceptions    int            `json:"exceptions,omitempty"` // keys that have a Limit of their own
+	Exceptions    int            `json:"exceptions,omitzero"` // keys that have a Limit of their own
 	Subscriptions []Subscription `json:"subscriptions,omitempty"`
 }
 

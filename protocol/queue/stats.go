@@ -29,24 +29,24 @@ type Stats struct {
 	OldestSeconds   float64          `json:"oldest_seconds"` // how long the oldest message that is not done has been due; -1: there is none
 	Partitions      []PartitionStats `json:"partitions"`
 	// DeadLettering counts messages that were given up, and whose dead letters are not written yet.
-	DeadLettering int64 `json:"dead_lettering,omitempty"`
+	DeadLettering int64 `json:"dead_lettering,omitzero"`
 	// InFlightLimit is the group's ConfigMaxInFlight, if a partition has reached it. Otherwise it is 0.
-	InFlightLimit int64 `json:"in_flight_limit,omitempty"`
+	InFlightLimit int64 `json:"in_flight_limit,omitzero"`
 	// High and Low count the waiting messages with these priorities.
-	High int64 `json:"high,omitempty"`
-	Low  int64 `json:"low,omitempty"`
+	High int64 `json:"high,omitzero"`
+	Low  int64 `json:"low,omitzero"`
 	// Held is nil unless waiting messages are held back by their keys.
-	Held *Held `json:"held,omitempty"`
+	Held *Held `json:"held,omitzero"`
 	// Paused means that the group gets no messages until Resume.
-	Paused bool `json:"paused,omitempty"`
+	Paused bool `json:"paused,omitzero"`
 	// Reserved means that waiting messages go only to an exclusive or single active consumer of AMQP.
-	Reserved bool `json:"reserved,omitempty"`
+	Reserved bool `json:"reserved,omitzero"`
 	// Misplaced is nil unless producers have lately sent messages to the wrong partitions.
-	Misplaced *protocol.Misplaced `json:"misplaced,omitempty"`
+	Misplaced *protocol.Misplaced `json:"misplaced,omitzero"`
 	// Full is the queue's overflow mode, such as reject-publish, if a partition is at the limit of length.
 	Full string `json:"full,omitempty"`
 	// HoldsDeadLetters means that this is the dead-letter queue of another.
-	HoldsDeadLetters bool `json:"holds_dead_letters,omitempty"`
+	HoldsDeadLetters bool `json:"holds_dead_letters,omitzero"`
 }
 
 // PartitionStats are the numbers of one partition.

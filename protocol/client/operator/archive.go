@@ -25,7 +25,7 @@ type Archive struct {
 	BackupConfirmed  bool      `json:"backup_confirmed"`
 	BackupPoint      time.Time `json:"backup_point,omitzero"`
 	BackupLagSeconds float64   `json:"backup_lag_seconds"`
-	Timeline         int       `json:"timeline,omitempty"` // the highest that a node knows
+	Timeline         int       `json:"timeline,omitzero"` // the highest that a node knows
 	// Fenced says that a node is a copy, and only reads the archive.
 	Fenced bool `json:"fenced"`
 	// FrozenUntil is the time until which the cluster deletes nothing, because it may be a copy.
@@ -33,7 +33,7 @@ type Archive struct {
 	Problems    []Finding `json:"problems"`
 
 	// Partial says that the segments and bytes lack partitions whose leader has not reported.
-	Partial bool `json:"partial,omitempty"`
+	Partial bool `json:"partial,omitzero"`
 
 	// Reports are those of the nodes that have the setting archive, by id.
 	Reports []*protocol.Health `json:"-"`

@@ -38,7 +38,7 @@ type Health struct {
 	Problems        []string   `json:"problems"`
 	// Archive is nil without an archive. Its problems leave the cluster healthy: the records on the
 	// disks are served, and a rolling restart that waits for health may be their remedy.
-	Archive *Archive `json:"archive,omitempty"`
+	Archive *Archive `json:"archive,omitzero"`
 	// ArchiveState tells a cluster without an archive from one whose nodes do not report.
 	ArchiveState ArchiveState `json:"archive_state"`
 
@@ -48,11 +48,11 @@ type Health struct {
 
 	// Isolated says that the node that answered has no contact with a majority. All other fields are
 	// its view then: nodes that it does not hear may serve.
-	Isolated bool `json:"isolated,omitempty"`
+	Isolated bool `json:"isolated,omitzero"`
 
 	// Hidden counts the partitions of topics that the client may not describe, if the nodes tell that.
 	// They count as Leaderless and UnderReplicated, but are not in Troubled.
-	Hidden int `json:"hidden_partitions,omitempty"`
+	Hidden int `json:"hidden_partitions,omitzero"`
 
 	Moves Moves `json:"-"`
 	// Unreplicated counts the partitions of users that have only one replica.

@@ -2,7 +2,7 @@ package operator
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"maps"
 	"slices"
 	"strings"
@@ -21,12 +21,12 @@ const configTiered = "remote.storage.enable"
 
 // Marks say which kind of topic this is. Each is true only with proof.
 type Marks struct {
-	Queue       bool         `json:"queue,omitempty"`
-	DeadLetters *DeadLetters `json:"dead_letters,omitempty"`
-	Tiered      bool         `json:"tiered,omitempty"`
-	Compacted   bool         `json:"compacted,omitempty"`
+	Queue       bool         `json:"queue,omitzero"`
+	DeadLetters *DeadLetters `json:"dead_letters,omitzero"`
+	Tiered      bool         `json:"tiered,omitzero"`
+	Compacted   bool         `json:"compacted,omitzero"`
 	AMQPQueue   string       `json:"amqp_queue,omitempty"` // see QueueNames.Other
-	Mirror      *Mirror      `json:"mirror,omitempty"`
+	Mirror      *Mirror      `json:"mirror,omitzero"`
 	// Complete is false if further marks may apply: the client may not describe the topic's configs,
 	// or the broker does not tell.
 	Complete bool `json:"complete"`
@@ -36,7 +36,7 @@ type Marks struct {
 type DeadLetters struct {
 	Queues []string `json:"queues,omitempty"` // sorted
 	Groups []string `json:"groups,omitempty"` // share groups whose queue is unknown, or that have none
-	More   bool     `json:"more,omitempty"`   // the brokers have left out further sources
+	More   bool     `json:"more,omitzero"`    // the brokers have left out further sources
 }
 
 // String names the first sources, as in "dead letters of jobs".

@@ -5,12 +5,15 @@ package rabbitmq
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"balsa/internal/human"
 	"balsa/internal/textfile"
@@ -79,7 +82,7 @@ type parameter struct {
 	named
 
 	Component string
-	Value     json.RawMessage
+	Value     jsontext.Value
 }
 
 type permission struct{ VHost, User string }
@@ -92,15 +95,17 @@ func readDefinitions(input io.Reader) (d definitions, _ error) {
 	if len(text) > maxBytes {
 		return d, fmt.Errorf("they are larger than %s: export one virtual host at a time", human.Bytes(maxBytes))
 	}
-	err = json.Unmarshal(text, &d)
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return d, fmt.Errorf("line %d: %w", 1+bytes.Count(text[:syntax.Offset], []byte("\n")), err)
+	err = json.Unmarshal(text, &d, textfile.LenientJSON)
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return d, fmt.Errorf("line %d: %w", 1+bytes.Count(text[:syntax.ByteOffset], []byte("\n")), syntax.Err)
 	}
-	mismatch, mistyped := errors.AsType[*json.UnmarshalTypeError](err)
-	switch {
-	case mistyped && mismatch.Field != "":
-		return d, fmt.Errorf("%s must not be a JSON %s", mismatch.Field, mismatch.Value)
-	case mistyped || err == nil && d.Exchanges == nil && d.Queues == nil && d.Bindings == nil && d.Policies == nil &&
+	switch wrong := textfile.MistakeOf(err); {
+	case wrong != nil && wrong.Err != nil:
+		return d, wrong.Err
+	case wrong != nil && len(wrong.Path) > 0:
+		return d, fmt.Errorf("%s must not be a JSON %s", strings.Join(wrong.Path, "."), wrong.Type)
+	case wrong != nil || err == nil && d.Exchanges == nil && d.Queues == nil && d.Bindings == nil &&
+		d.Policies == nil &&
 		d.VHosts == nil && d.Users == nil && d.Parameters == nil:
 		return d, errors.New("they have no list of exchanges, queues, bindings or policies: " +
 			"make the file with `rabbitmqctl export_definitions FILE`")
@@ -111,12 +116,25 @@ func readDefinitions(input io.Reader) (d definitions, _ error) {
 // Arguments is a table that is read from an object of JSON. Whole numbers get 64 bits.
 type Arguments amqp.Table
 
+// exactNumbers reads a whole number as an int64, which a float64 would round.
+var exactNumbers = json.WithUnmarshalers(json.UnmarshalFromFunc(func(decoder *jsontext.Decoder, value *any) error {
+	if *value = nil; decoder.PeekKind() != '0' { // an earlier member of the same name must not count
+		return errors.ErrUnsupported
+	}
+	number, err := decoder.ReadValue()
+	if err != nil {
+		return err
+	}
+	if *value, err = strconv.ParseInt(string(number), 10, 64); err != nil {
+		*value, err = strconv.ParseFloat(string(number), 64)
+	}
+	return err
+}))
+
 // UnmarshalJSON implements [json.Unmarshaler].
 func (a *Arguments) UnmarshalJSON(text []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
 	var value any
-	if err := decoder.Decode(&value); err != nil {
+	if err := json.Unmarshal(text, &value, textfile.LenientJSON, exactNumbers); err != nil {
 		return err
 	}
 	if list, ok := value.([]any); value == nil || ok && len(list) == 0 { // Erlang's empty table is a list
@@ -154,11 +172,6 @@ func fieldValue(value any, depth int) (_ any, err error) {
 		return nil, fmt.Errorf("arguments are nested %d levels deep, or more", amqp.MaxDepth)
 	}
 	switch v := value.(type) {
-	case json.Number:
-		if n, err := v.Int64(); err == nil {
-			return n, nil
-		}
-		return v.Float64()
 	case []any:
 		for i := 0; i < len(v) && err == nil; i++ {
 			v[i], err = fieldValue(v[i], depth+1)

@@ -1,10 +1,12 @@
 package rabbitmq
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"strings"
 
+	"balsa/internal/textfile"
 	"balsa/protocol/amqp"
 )
 
@@ -17,12 +19,12 @@ func ParsePairs(pairs []string) (amqp.Table, error) {
 		if _, twice := fields[name]; !ok || twice {
 			return nil, fmt.Errorf("%q: want NAME=VALUE, each name once", pair)
 		}
-		if fields[name] = value; json.Valid([]byte(value)) {
-			fields[name] = json.RawMessage(value)
+		if fields[name] = value; jsontext.Value(value).IsValid(textfile.LenientJSON) {
+			fields[name] = jsontext.Value(value)
 		}
 	}
 	var table Arguments
-	text, err := json.Marshal(fields)
+	text, err := json.Marshal(fields, textfile.LenientJSON)
 	if err == nil {
 		err = table.UnmarshalJSON(text)
 	}

@@ -2,13 +2,14 @@ package rabbitmq
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"balsa/internal/human"
+	"balsa/internal/textfile"
 	"balsa/protocol/amqp"
 	"balsa/protocol/rules/routing"
 )
@@ -179,7 +180,7 @@ func (p *planner) addParameters(d *definitions) error {
 			p.leaveOut("%s", describe(one.Component, one.named))
 		default:
 			inner := policy{named: one.named, operator: true}
-			if err := json.Unmarshal(one.Value, &inner); err != nil {
+			if err := json.Unmarshal(one.Value, &inner, textfile.LenientJSON); err != nil {
 				return fmt.Errorf("%s: %w", describe("operator policy", one.named), err)
 			}
 			d.Policies = append(d.Policies, inner)

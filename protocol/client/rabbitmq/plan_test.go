@@ -126,7 +126,7 @@ func TestRead(t *testing.T) {
 			"[x-expires=8]",
 		},
 		{arguments(`[[1,2]]`), "must be a JSON object"},
-		{q + ",\r\n}", "line 2: "},
+		{q + "\r\n,}", "line 2: "},
 		{`{"queues":[{"name":5}]}`, "must not be a JSON number"},
 		{`[]`, "no list of exchanges"},
 		{`{"name":"package"}`, "no list of exchanges"},

@@ -3,7 +3,8 @@ package schemas
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"balsa/internal/textfile"
 	"balsa/internal/timers"
 	"balsa/protocol/rules/registering"
 	"balsa/protocol/rules/schemadef"
@@ -76,9 +78,7 @@ func (a *API) call(ctx context.Context, method, target string, in, out any) erro
 func (a *API) attempt(ctx context.Context, method, target string, in, out any) error {
 	var body bytes.Buffer
 	if in != nil {
-		encoder := json.NewEncoder(&body)
-		encoder.SetEscapeHTML(false)
-		if err := encoder.Encode(in); err != nil {
+		if err := json.MarshalWrite(&body, in, textfile.LenientJSON); err != nil {
 			return err
 		}
 	}
@@ -104,14 +104,15 @@ func (a *API) attempt(ctx context.Context, method, target string, in, out any) e
 	if resp.StatusCode/100 != 2 {
 		refusal := &Refusal{Status: resp.StatusCode}
 		// A proxy's page may repeat the credentials.
-		if json.Unmarshal(raw, refusal) != nil || refusal.Code == 0 || resp.StatusCode == http.StatusUnauthorized {
+		if json.Unmarshal(raw, refusal, textfile.LenientJSON) != nil || refusal.Code == 0 ||
+			resp.StatusCode == http.StatusUnauthorized {
 			refusal.Message = fmt.Sprint("the schema registry answers ", resp.StatusCode, " ",
 				http.StatusText(resp.StatusCode))
 		}
 		return refusal
 	}
 	if out != nil {
-		if err := json.Unmarshal(raw, out); err != nil {
+		if err := json.Unmarshal(raw, out, textfile.LenientJSON); err != nil {
 			return fmt.Errorf("the answer to %s is not that of a schema registry: %w", target, schemadef.Brief(err))
 		}
 	}
@@ -286,11 +287,10 @@ func (a *API) Reserve(ctx context.Context, id int32) error {
 
 // Indented returns the text of a schema for people. The registry keeps JSON in one line.
 func Indented(s *registering.Schema) string {
-	var text bytes.Buffer
+	text := jsontext.Value(s.Schema)
 	// Deep nesting would make the indentation much larger than the text.
-	if _, err := schemadef.CompactJSON([]byte(s.Schema)); err != nil ||
-		json.Indent(&text, []byte(s.Schema), "", "  ") != nil {
+	if _, err := schemadef.CompactJSON(text); err != nil || text.Indent(jsontext.WithIndent("  ")) != nil {
 		return s.Schema
 	}
-	return text.String()
+	return string(text)
 }

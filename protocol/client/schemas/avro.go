@@ -1,7 +1,7 @@
 package schemas
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"math"
 	"strconv"
@@ -55,7 +55,7 @@ func compileAvro(files []schemadef.Source) (codec, error) {
 }
 
 func compileLinkedAvro(document any) (codec, error) {
-	text, err := json.Marshal(document)
+	text, err := json.Marshal(document, json.Deterministic(true))
 	if err != nil {
 		return nil, err
 	}

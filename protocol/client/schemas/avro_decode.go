@@ -4,14 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"unicode/utf8"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/atype"
 
@@ -23,16 +24,15 @@ import (
 // value: records and nulls take no bytes, so it would build gigabytes from a short input.
 type avroReader struct {
 	data  []byte
-	out   bytes.Buffer
-	json  *json.Encoder // writes to out
-	limit int           // of out
-	err   error         // the first one
+	out   *jsontext.Encoder
+	limit int64 // of out
+	err   error // the first one
 }
 
 func (c *avroCodec) decode(payload []byte, _ string) ([]byte, error) {
-	r := &avroReader{data: payload, limit: int(schemadef.BudgetFor(payload))}
-	r.json = json.NewEncoder(&r.out)
-	r.json.SetEscapeHTML(false)
+	var text bytes.Buffer
+	r := &avroReader{data: payload, limit: int64(schemadef.BudgetFor(payload))}
+	r.out = jsontext.NewEncoder(&text, jsontext.AllowDuplicateNames(true), jsontext.EscapeForJS(true))
 	if c.omitsLength() {
 		r.data = append(binary.AppendVarint(nil, int64(len(payload))), payload...)
 	}
@@ -40,7 +40,7 @@ func (c *avroCodec) decode(payload []byte, _ string) ([]byte, error) {
 	if len(r.data) > 0 {
 		r.fail(fmt.Errorf("%s left after the value", human.Plural(int64(len(r.data)), "byte")))
 	}
-	return r.out.Bytes(), r.err
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), r.err
 }
 
 // omitsLength is true if the whole schema is "bytes", even with a logical type such as decimal.
@@ -49,11 +49,9 @@ func (c *avroCodec) omitsLength() bool { return c.root.Type == atype.Bytes }
 
 func (r *avroReader) fail(err error) { r.err = cmp.Or(r.err, err) }
 
-func (r *avroReader) print(value any) {
-	if r.fail(r.json.Encode(value)); r.err == nil {
-		r.out.Truncate(r.out.Len() - 1) // the line end
-	}
-}
+func (r *avroReader) print(value any) { r.fail(json.MarshalEncode(r.out, value)) }
+
+func (r *avroReader) write(token jsontext.Token) { r.fail(r.out.WriteToken(token)) }
 
 func (r *avroReader) long() int64 {
 	n, length := binary.Varint(r.data)
@@ -91,57 +89,50 @@ func (r *avroReader) value(t *avroType, depth int) {
 	}
 	switch t.Type {
 	case atype.Record:
-		r.out.WriteByte('{')
+		r.write(jsontext.BeginObject)
 		for i := 0; i < len(t.children) && r.err == nil; i++ {
-			if i > 0 {
-				r.out.WriteByte(',')
-			}
 			r.member(t.Fields[i].Name, t.children[i], depth)
 		}
-		r.out.WriteByte('}')
+		r.write(jsontext.EndObject)
 	case avroUnion:
 		switch i, ok := r.index(t, len(t.children)); {
 		case !ok:
 		case t.ambiguous() && t.children[i].Type != atype.Null:
-			r.out.WriteByte('{')
+			r.write(jsontext.BeginObject)
 			r.member(t.children[i].tag, t.children[i], depth)
-			r.out.WriteByte('}')
+			r.write(jsontext.EndObject)
 		default:
 			r.value(t.children[i], depth)
 		}
 	case atype.Array:
-		r.blocks("[]", func() { r.value(t.children[0], depth+1) })
+		r.blocks(jsontext.BeginArray, jsontext.EndArray, func() { r.value(t.children[0], depth+1) })
 	case atype.Map:
-		r.blocks("{}", func() { r.member(r.text(), t.children[0], depth) })
+		r.blocks(jsontext.BeginObject, jsontext.EndObject, func() { r.member(r.text(), t.children[0], depth) })
 	default:
 		r.print(r.scalar(t))
 	}
-	if r.out.Len() > r.limit {
+	if r.out.OutputOffset() > r.limit {
 		r.fail(schemadef.ErrTooLarge)
 	}
 }
 
 func (r *avroReader) member(name string, t *avroType, depth int) {
-	r.print(name)
-	r.out.WriteByte(':')
+	r.write(jsontext.String(name))
 	r.value(t, depth+1)
 }
 
 // blocks reads the elements of an array or a map.
-func (r *avroReader) blocks(brackets string, element func()) {
-	r.out.WriteByte(brackets[0])
-	separator := ""
+func (r *avroReader) blocks(begin, end jsontext.Token, element func()) {
+	r.write(begin)
 	for count := r.long(); count != 0 && r.err == nil; count = r.long() {
 		if count < 0 { // the size of the block follows
 			count, _ = -count, r.long()
 		}
 		for ; count != 0 && r.err == nil; count-- {
-			r.out.WriteString(separator)
-			separator = ","
 			element()
 		}
 	}
-	r.out.WriteByte(brackets[1])
+	r.write(end)
 }
 
 func (r *avroReader) text() string {
@@ -190,7 +181,7 @@ func (r *avroReader) logicalBytes(t *avroType, data []byte) any {
 		(len(data) > schemadef.MaxDigits*2/5 || t.Scale > schemadef.MaxDigits): // a byte holds 2.4 digits
 		r.fail(schemadef.ErrLongNumber)
 	case t.isDecimal():
-		return json.Number(avro.RatFromBytes(data, t.Scale).FloatString(t.Scale))
+		return jsontext.Value(avro.RatFromBytes(data, t.Scale).FloatString(t.Scale))
 	case t.isUUID():
 		return uuid.UUID(data)
 	}

@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/avro/atype"
 	"golang.org/x/text/encoding/charmap"
 

@@ -6,7 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 
+	"balsa/internal/textfile"
 	"balsa/protocol/client/schemas/schemastest"
 	"balsa/protocol/rules/schemadef"
 )
@@ -291,7 +292,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, format uint8, schema string, payload []byte, text string) {
 		s := withSchema(t, sr.SchemaType(format%3), schema)
 		d := s.Decode(t.Context(), framed(2, string(payload)))
-		if d.ValueErr == nil && !json.Valid(d.Value) {
+		if d.ValueErr == nil && !jsontext.Value(d.Value).IsValid(textfile.LenientJSON) {
 			t.Errorf("decoded to %q", d.Value)
 		}
 		_, err := write(t, s, "", text)

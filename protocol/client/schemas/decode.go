@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/reflect/protoreflect"
 

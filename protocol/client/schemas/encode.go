@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/protocol/rules/schemadef"

@@ -3,7 +3,7 @@ package schemas
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"maps"
 	"math"
@@ -20,14 +20,14 @@ import (
 // Copy is the content of a registry.
 type Copy struct {
 	subjects []copiedSubject
-	config   map[string]json.RawMessage // the global one
+	config   map[string]jsontext.Value // the global one
 }
 
 type copiedSubject struct {
 	name     string
 	versions []registering.Schema
-	withheld []int32                    // versions that the registry lists, but does not return
-	config   map[string]json.RawMessage // nil: it has none of its own
+	withheld []int32                   // versions that the registry lists, but does not return
+	config   map[string]jsontext.Value // nil: it has none of its own
 }
 
 // maxCopyBytes bounds the texts of a Copy. No registry of balsa would hold more by default.
@@ -66,7 +66,7 @@ func (a *API) ReadAll(ctx context.Context, read *atomic.Int64) (*Copy, error) {
 }
 
 // config returns a subject's own config, or nil.
-func (a *API) config(ctx context.Context, subject string) (config map[string]json.RawMessage, err error) {
+func (a *API) config(ctx context.Context, subject string) (config map[string]jsontext.Value, err error) {
 	if err = a.call(ctx, http.MethodGet, configPath(subject), nil, &config); IsRefusal(err, http.StatusNotFound) {
 		return nil, nil
 	}
@@ -113,7 +113,7 @@ type Imported struct {
 // Problem concerns a version, or a config if Version is 0.
 type Problem struct {
 	Subject string `json:"subject"` // empty: the global config
-	Version int32  `json:"version,omitempty"`
+	Version int32  `json:"version,omitzero"`
 	Reason  string `json:"reason"`
 }
 
@@ -234,9 +234,9 @@ func (r *importing) noteOwnVersions(ctx context.Context, b copiedSubject) error 
 	return err
 }
 
-func (r *importing) setConfig(ctx context.Context, subject string, config map[string]json.RawMessage) error {
+func (r *importing) setConfig(ctx context.Context, subject string, config map[string]jsontext.Value) error {
 	const level = "compatibilityLevel"
-	known := map[string]json.RawMessage{}
+	known := map[string]jsontext.Value{}
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		switch value := string(config[name]); {
 		case value == "null":

@@ -1,8 +1,7 @@
 package schemas
 
 import (
-	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
@@ -77,9 +76,7 @@ func (c *protobufCodec) decode(payload []byte, message string) ([]byte, error) {
 	if len(text) > int(schemadef.BudgetFor(payload)) {
 		return nil, schemadef.ErrTooLarge
 	}
-	var compact bytes.Buffer // protojson varies its white space on purpose
-	err = json.Compact(&compact, text)
-	return compact.Bytes(), err
+	return jsontext.AppendFormat(nil, text, jsontext.PreserveRawStrings(true)) // protojson varies its white space
 }
 
 // protobufMeter estimates the size of a message before it is built: two bytes on the wire can be a

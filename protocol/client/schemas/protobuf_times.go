@@ -2,7 +2,7 @@ package schemas
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/v2"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -20,7 +20,7 @@ func (c *protobufCodec) withStrictTimes(d protoreflect.MessageDescriptor, text [
 	if value = r.message(d, value); !r.changed {
 		return nil
 	}
-	text, _ = json.Marshal(value) // it was JSON before
+	text, _ = json.Marshal(value, json.Deterministic(true)) // it was JSON before
 	return text
 }
 

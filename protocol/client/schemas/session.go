@@ -57,11 +57,11 @@ func (p Part) Header() string {
 
 // Schema names the schema of a key or a value.
 type Schema struct {
-	ID       int    `json:"id,omitempty"`
+	ID       int    `json:"id,omitzero"`
 	GUID     string `json:"guid,omitempty"`
-	Type     string `json:"type,omitempty"`      // AVRO, PROTOBUF or JSON
-	Message  string `json:"message,omitempty"`   // of Protobuf
-	InHeader bool   `json:"in_header,omitempty"` // a header has the id
+	Type     string `json:"type,omitempty"`     // AVRO, PROTOBUF or JSON
+	Message  string `json:"message,omitempty"`  // of Protobuf
+	InHeader bool   `json:"in_header,omitzero"` // a header has the id
 	// Doubt says why another client may read the same bytes as something else. It is usually empty.
 	Doubt string `json:"doubt,omitempty"`
 }

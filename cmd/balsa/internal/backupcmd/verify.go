@@ -45,7 +45,7 @@ type verifyResult struct {
 	// Reach is the time up to which the backup has all partitions. An idle cluster moves only
 	// Reach.
 	Reach      string   `json:"reach,omitempty"`
-	AgeSeconds *float64 `json:"age_seconds,omitempty"` // of Reach
+	AgeSeconds *float64 `json:"age_seconds,omitzero"` // of Reach
 	// LastWhole is set after a loss: the last point that a restore can take without --partial.
 	LastWhole string `json:"last_whole,omitempty"`
 
@@ -57,7 +57,7 @@ type verifyResult struct {
 	Losses       []string `json:"losses"`
 	Warnings     []string `json:"warnings"`
 
-	Space *restoreSpace `json:"restore_space,omitempty"`
+	Space *restoreSpace `json:"restore_space,omitzero"`
 }
 
 // verification is one call of `balsa backup verify`.

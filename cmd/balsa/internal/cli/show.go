@@ -1,7 +1,8 @@
 package cli
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"slices"
@@ -22,18 +23,24 @@ type Format struct {
 // JSON reports whether the user wants JSON.
 func (o *Format) JSON() bool { return o.Output == "json" }
 
-// JSONEncoder returns the encoder for all output in JSON.
-func JSONEncoder(w io.Writer) *json.Encoder {
-	encoder := json.NewEncoder(safetext.JSONWriter{W: Verbatim(w)})
-	encoder.SetEscapeHTML(false)
-	return encoder
+// jsonOptions are those of all output in JSON. A nil list is null, and a name that is not UTF-8 is printed
+// all the same.
+var jsonOptions = json.JoinOptions(json.Deterministic(true), json.FormatNilSliceAsNull(true),
+	json.FormatNilMapAsNull(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
+	jsontext.EscapeForJS(true), jsontext.PreserveRawStrings(true))
+
+// PrintJSONLine writes one document and a line end, with one Write.
+func PrintJSONLine(w io.Writer, document any, options ...json.Options) error {
+	text, err := json.Marshal(document, append(options, jsonOptions)...)
+	if err == nil {
+		_, err = safetext.JSONWriter{W: Verbatim(w)}.Write(append(text, '\n'))
+	}
+	return err
 }
 
 // PrintJSON writes one indented document.
 func PrintJSON(w io.Writer, document any) error {
-	encoder := JSONEncoder(w)
-	encoder.SetIndent("", "  ")
-	if err := encoder.Encode(document); err != nil {
+	if err := PrintJSONLine(w, document, jsontext.WithIndent("  ")); err != nil {
 		return fmt.Errorf("write JSON: %w", err)
 	}
 	return nil

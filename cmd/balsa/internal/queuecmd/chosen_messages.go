@@ -38,7 +38,7 @@ type changedMessage struct {
 	ID     string   `json:"id"`
 	Groups []string `json:"groups,omitempty"` // for which it was changed
 	Done   []string `json:"done,omitempty"`   // groups for which nothing was left to change
-	Unsure bool     `json:"unsure,omitempty"`
+	Unsure bool     `json:"unsure,omitzero"`
 	Error  string   `json:"error,omitempty"`
 }
 

@@ -40,7 +40,7 @@ type queueDescription struct {
 	Schedules []queue.Schedule `json:"schedules"` // nil: the user may not see them
 	Stats     []queueStatsRow  `json:"stats"`
 
-	AMQP *operator.QueueRouting `json:"amqp,omitempty"`
+	AMQP *operator.QueueRouting `json:"amqp,omitzero"`
 }
 
 // Run shows the queue, and then each of its groups.

@@ -1,7 +1,8 @@
 package queuecmd
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/protocol/rules/filter"
@@ -35,6 +36,8 @@ func (f *messageFilter) policy() string {
 	if f.On != "" {
 		name = f.On
 	}
-	text, _ := json.Marshal(map[string][]map[string]string{name: {{"pattern": f.Pattern}}}) // strings cannot fail
+	// Strings cannot fail. The escapes are those of stored filters, with which the text is compared.
+	text, _ := json.Marshal(map[string][]map[string]string{name: {{"pattern": f.Pattern}}},
+		jsontext.AllowInvalidUTF8(true), jsontext.EscapeForHTML(true), jsontext.EscapeForJS(true))
 	return string(text)
 }

@@ -79,7 +79,7 @@ func (c *deadLettersCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Output == "json" {
 		for _, letter := range letters {
 			line := newJSONLetter(letter, decoder.JSON(ctx, letter.Record))
-			if err := recordcmd.PrintLine(std.Out, line); err != nil {
+			if err := cli.PrintJSONLine(std.Out, line); err != nil {
 				return fmt.Errorf("write output: %w", err)
 			}
 		}

@@ -110,7 +110,7 @@ type jsonPeeked struct {
 type jsonStatus struct {
 	ID         string             `json:"id"`
 	State      queue.MessageState `json:"state"`
-	Due        int64              `json:"due,omitempty"` // milliseconds since the epoch
+	Due        int64              `json:"due,omitzero"` // milliseconds since the epoch
 	Deliveries int                `json:"deliveries"`
 	Priority   string             `json:"priority"`
 	Holder     string             `json:"holder,omitempty"`
@@ -136,7 +136,7 @@ func (c *peekCmd) print(
 			Deliveries: m.Deliveries, Priority: m.Priority.String(), Holder: m.Holder, LastError: m.LastError,
 		}
 		line := jsonPeeked{d.JSON(ctx, m.Record), status}
-		if err := recordcmd.PrintLine(std.Out, line); err != nil {
+		if err := cli.PrintJSONLine(std.Out, line); err != nil {
 			return err
 		}
 	}

@@ -290,7 +290,7 @@ func printMessagesJSON(w io.Writer, messages []queue.Message) error {
 			message.Receipt.String(), message.Deliveries, message.LockedUntil.UnixMilli(),
 			recordcmd.NewJSON(message.Record),
 		}
-		if err := recordcmd.PrintLine(w, line); err != nil {
+		if err := cli.PrintJSONLine(w, line); err != nil {
 			return err
 		}
 	}

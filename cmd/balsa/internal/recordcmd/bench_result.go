@@ -23,10 +23,10 @@ type BenchResult struct {
 	Seconds     float64          `json:"seconds"`
 	RecordsPerS float64          `json:"records_per_second"`
 	MBPerS      float64          `json:"mb_per_second"` // 10^6 bytes
-	TargetRate  float64          `json:"target_rate,omitempty"`
-	Latency     *loadgen.Latency `json:"latency,omitempty"`
+	TargetRate  float64          `json:"target_rate,omitzero"`
+	Latency     *loadgen.Latency `json:"latency,omitzero"`
 	Client      cpuResult        `json:"client"`
-	Server      *serverResult    `json:"server,omitempty"`
+	Server      *serverResult    `json:"server,omitzero"`
 	Settings    map[string]any   `json:"settings"`
 	Servers     []processOutcome `json:"servers,omitempty"`
 }

@@ -326,7 +326,7 @@ func (c *ConsumeCmd) printer(ctx context.Context, decoder *Decoder) (Printer, er
 			return nil, cli.Usagef("", "--format and --output json exclude each other")
 		}
 		return func(w io.Writer, record *kgo.Record) error {
-			return PrintLine(w, decoder.JSON(ctx, record))
+			return cli.PrintJSONLine(w, decoder.JSON(ctx, record))
 		}, nil
 	}
 	layout := c.Format

@@ -11,7 +11,7 @@ import (
 // Place is where a record stands in the input.
 type Place struct {
 	Input string `json:"input"`
-	Line  int    `json:"line,omitempty"` // from 1; 0 if the whole input is one record
+	Line  int    `json:"line,omitzero"` // from 1; 0 if the whole input is one record
 }
 
 func (p Place) String() string {

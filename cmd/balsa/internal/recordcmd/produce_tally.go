@@ -262,11 +262,11 @@ type Summary struct {
 	Records    int64                 `json:"records"` // acknowledged, without Duplicates
 	Bytes      int64                 `json:"bytes"`   // keys and values of the acknowledged
 	Failed     int64                 `json:"failed"`
-	Duplicates int64                 `json:"duplicates,omitempty"` // not stored: the queue has their id or content
+	Duplicates int64                 `json:"duplicates,omitzero"` // not stored: the queue has their id or content
 	Seconds    float64               `json:"seconds"`
 	Partitions map[int32]offsetRange `json:"partitions"`
 
-	Unknown     int64 `json:"unknown,omitempty"`     // of Failed: they may be stored
+	Unknown     int64 `json:"unknown,omitzero"`      // of Failed: they may be stored
 	FirstFailed Place `json:"first_failed,omitzero"` // all records before it are acknowledged
 	NotSent     Place `json:"not_sent_from,omitzero"`
 

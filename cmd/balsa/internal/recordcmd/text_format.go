@@ -169,9 +169,9 @@ type JSON struct {
 	Headers     []jsonHeader `json:"headers,omitempty"`
 
 	// With a registry: the schema that turned the bytes into JSON, or the reason why it did not.
-	KeySchema   *schemas.Schema `json:"key_schema,omitempty"`
+	KeySchema   *schemas.Schema `json:"key_schema,omitzero"`
 	KeyError    string          `json:"key_error,omitempty"`
-	ValueSchema *schemas.Schema `json:"value_schema,omitempty"`
+	ValueSchema *schemas.Schema `json:"value_schema,omitzero"`
 	ValueError  string          `json:"value_error,omitempty"`
 	// KeyStored has the bytes of a decoded key whose JSON would be encoded to other bytes.
 	KeyStored []byte `json:"key_stored_base64,omitempty"`
@@ -186,7 +186,7 @@ type jsonHeader struct {
 
 // PrintJSON prints a record as one line of JSON.
 func PrintJSON(w io.Writer, record *kgo.Record) error {
-	return PrintLine(w, NewJSON(record))
+	return cli.PrintJSONLine(w, NewJSON(record))
 }
 
 // NewJSON converts a record.
@@ -205,11 +205,6 @@ func NewJSON(record *kgo.Record) JSON {
 		line.Headers = append(line.Headers, h)
 	}
 	return line
-}
-
-// PrintLine writes a document on one line.
-func PrintLine(w io.Writer, line any) error {
-	return cli.JSONEncoder(w).Encode(line)
 }
 
 func textOrBase64(b []byte) (text *string, encoded []byte) {

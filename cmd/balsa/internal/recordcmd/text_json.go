@@ -2,18 +2,20 @@ package recordcmd
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/human"
+	"balsa/internal/textfile"
 	"balsa/protocol/client/schemas"
 )
 
@@ -21,11 +23,11 @@ import (
 // without its quotes, everything else as it is written.
 type givenRecord struct {
 	JSON
-	Key       json.RawMessage `json:"key"`
-	Value     json.RawMessage `json:"value"`
-	Timestamp givenTime       `json:"timestamp"` // zero: now
-	Partition *int32          `json:"partition"`
-	Headers   givenHeaders    `json:"headers"`
+	Key       jsontext.Value `json:"key"`
+	Value     jsontext.Value `json:"value"`
+	Timestamp givenTime      `json:"timestamp"` // zero: now
+	Partition *int32         `json:"partition"`
+	Headers   givenHeaders   `json:"headers"`
 
 	// Fields that the queue commands print besides the record. They are ignored.
 	Receipt, Deliveries, From, Group, Reason, Died any
@@ -59,19 +61,16 @@ func (t *givenTime) UnmarshalJSON(raw []byte) error {
 // givenHeaders is a list of [jsonHeader], or an object of names and values.
 type givenHeaders []kgo.RecordHeader
 
-// UnmarshalJSON implements [json.Unmarshaler].
-func (h *givenHeaders) UnmarshalJSON(raw []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(raw))
-	decoder.DisallowUnknownFields()
-	switch raw[0] {
+// UnmarshalJSONFrom implements [json.UnmarshalerFrom].
+func (h *givenHeaders) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
+	switch decoder.PeekKind() {
 	case '{':
 		return h.fromObject(decoder)
-	case '[', 'n':
-	default:
+	case '"', '0', 't', 'f':
 		return errors.New(`headers must be an object, or a list of {"key": ..., "value": ...}`)
 	}
 	var list []jsonHeader
-	err := decoder.Decode(&list)
+	err := json.UnmarshalDecode(decoder, &list)
 	for _, given := range list {
 		header := kgo.RecordHeader{Key: given.Key + string(given.KeyBase64), Value: given.ValueBase64}
 		if given.Value != nil {
@@ -83,23 +82,34 @@ func (h *givenHeaders) UnmarshalJSON(raw []byte) error {
 }
 
 // fromObject reads the members one by one, because a map would lose their order.
-func (h *givenHeaders) fromObject(decoder *json.Decoder) error {
-	if _, err := decoder.Token(); err != nil {
-		return err
-	}
-	for decoder.More() {
-		name, err := decoder.Token()
-		var value json.RawMessage
-		if err == nil {
-			err = decoder.Decode(&value)
+func (h *givenHeaders) fromObject(decoder *jsontext.Decoder) error {
+	_, _ = decoder.ReadToken() // the brace that the caller has seen
+	for {
+		name, err := decoder.ReadToken()
+		if err != nil || name.Kind() == '}' {
+			return err
 		}
+		key := name.String()
+		value, err := decoder.ReadValue()
 		if err != nil {
 			return err
 		}
-		*h = append(*h, kgo.RecordHeader{Key: fmt.Sprint(name), Value: textOfJSON(value)})
+		*h = append(*h, kgo.RecordHeader{Key: key, Value: textOfJSON(value.Clone())})
 	}
-	return nil
 }
+
+// recordOptions refuse unknown fields, and take base64 in several lines, as the tool base64 writes it.
+var recordOptions = json.JoinOptions(textfile.LenientJSON, json.RejectUnknownMembers(true),
+	json.WithUnmarshalers(json.UnmarshalFromFunc(func(decoder *jsontext.Decoder, data *[]byte) error {
+		if decoder.PeekKind() != '"' {
+			return errors.ErrUnsupported
+		}
+		text, err := decoder.ReadToken()
+		if err == nil {
+			*data, err = base64.StdEncoding.DecodeString(text.String())
+		}
+		return err
+	})))
 
 // lineOrigin is the place from which a record was read, and how it was decoded.
 type lineOrigin struct {
@@ -113,12 +123,11 @@ type lineOrigin struct {
 // parseJSON reads a line of `balsa consume -o json`. The record has no topic and no partition.
 func parseJSON(line []byte) (*kgo.Record, lineOrigin, error) {
 	var given givenRecord
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&given); err != nil {
+	decoder := jsontext.NewDecoder(bytes.NewBuffer(line), recordOptions)
+	if err := json.UnmarshalDecode(decoder, &given); err != nil {
 		return nil, lineOrigin{}, jsonMistake(err)
 	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
+	if _, err := decoder.ReadToken(); !errors.Is(err, io.EOF) {
 		return nil, lineOrigin{}, errors.New("more follows the record")
 	}
 	if given.Value == nil && given.ValueBase64 == nil {
@@ -146,38 +155,42 @@ func parseJSON(line []byte) (*kgo.Record, lineOrigin, error) {
 
 // isUnedited reports whether a part that could not be decoded is still as it was printed: a string
 // whose schema id is in its prefix or in a header. Anything else is JSON that the user has put there.
-func isUnedited(given json.RawMessage, record *kgo.Record, part schemas.Part) bool {
+func isUnedited(given jsontext.Value, record *kgo.Record, part schemas.Part) bool {
 	return bytes.HasPrefix(given, []byte(`"`)) && part.HasID(record)
 }
 
 // jsonMistake names the field that is wrong, without the names of Go's types.
 func jsonMistake(err error) error {
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		if wrong.Field == "" {
-			return fmt.Errorf("want a JSON object, not JSON of type %s", wrong.Value)
-		}
-		field := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:]
-		if _, err := strconv.Atoi(field); err == nil { // an index in the only list
-			field = "a header"
-		}
-		if _, ok := errors.AsType[base64.CorruptInputError](err); ok {
-			return fmt.Errorf("%s is not base64", field)
-		}
-		return fmt.Errorf("%s cannot be JSON of type %s", field, wrong.Value)
-	}
-	if wrong, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("not JSON: %w", wrong)
-	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the JSON ends too early")
 	}
-	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("not JSON: %w", syntax.Err)
+	}
+	wrong := textfile.MistakeOf(err)
+	switch {
+	case wrong == nil:
+		return err
+	case len(wrong.Path) == 0:
+		return fmt.Errorf("want a JSON object, not JSON of type %s", wrong.Type)
+	}
+	field := wrong.Path[len(wrong.Path)-1]
+	if errors.Is(err, json.ErrUnknownName) {
+		return fmt.Errorf("unknown field %q", field)
+	}
+	if _, err := strconv.Atoi(field); err == nil { // an index in the only list
+		field = "a header"
+	}
+	if _, ok := errors.AsType[base64.CorruptInputError](err); ok {
+		return fmt.Errorf("%s is not base64", field)
+	}
+	return cmp.Or(wrong.Err, fmt.Errorf("%s cannot be JSON of type %s", field, wrong.Type))
 }
 
 // textOfJSON returns the content of a JSON string, nil for null, and other JSON as it is written.
-func textOfJSON(raw json.RawMessage) []byte {
+func textOfJSON(raw jsontext.Value) []byte {
 	var text *string
-	if err := json.Unmarshal(raw, &text); err != nil {
+	if err := json.Unmarshal(raw, &text, textfile.LenientJSON); err != nil {
 		return raw
 	}
 	if text == nil {

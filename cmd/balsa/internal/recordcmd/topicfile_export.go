@@ -3,7 +3,8 @@ package recordcmd
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"os"
@@ -55,7 +56,7 @@ func (c *ExportCmd) Run(ctx context.Context, std *cli.Streams) error {
 	digest := newTopicDigest(head.Partitions)
 	err = writeWhole(c.File, cli.Verbatim(std.Out), func(file io.Writer) error {
 		out, finish := compressing(file, c.File)
-		if err := PrintLine(out, head); err != nil {
+		if err := cli.PrintJSONLine(out, head); err != nil {
 			return err
 		}
 		if err := readTopic(ctx, &c.Connection, std, c.Name, c.Quiet, digest, out, PrintJSON); err != nil {
@@ -64,7 +65,7 @@ func (c *ExportCmd) Run(ctx context.Context, std *cli.Streams) error {
 		if err := c.checkUnchanged(ctx, cluster, topic.ID); err != nil {
 			return err
 		}
-		return cmp.Or(PrintLine(out, fileEnd{digest.sums()}), finish())
+		return cmp.Or(cli.PrintJSONLine(out, fileEnd{digest.sums()}), finish())
 	})
 	if err != nil {
 		return fmt.Errorf("export topic %s: %w", c.Name, err)
@@ -174,7 +175,8 @@ func mayReplace(name string) bool {
 	defer func() { _ = file.Close() }()
 	text, err := decompressing(file)
 	var head fileHead
-	return err == nil && json.NewDecoder(io.LimitReader(text, maxHeadBytes)).Decode(&head) == nil && head.Version > 0
+	return err == nil && json.UnmarshalDecode(jsontext.NewDecoder(io.LimitReader(text, maxHeadBytes)), &head) == nil &&
+		head.Version > 0
 }
 
 // maxHeadBytes bounds the search for the first line of an export.

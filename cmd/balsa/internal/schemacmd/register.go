@@ -2,7 +2,7 @@ package schemacmd
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"io"
 	"net/http"
@@ -89,7 +89,9 @@ func formatOf(name string, text []byte) schemadef.Format {
 		return schemadef.Protobuf
 	}
 	var object map[string]any
-	_ = json.Unmarshal(text, &object) // the registry reports mistakes
+	if json.Unmarshal(text, &object, textfile.LenientJSON) != nil {
+		return schemadef.Avro // the registry reports mistakes
+	}
 	kind, named := object["type"].(string)
 	if object["$schema"] != nil || object != nil && !named ||
 		slices.Contains([]string{"object", "integer", "number"}, kind) {

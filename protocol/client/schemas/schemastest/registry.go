@@ -2,7 +2,7 @@
 package schemastest
 
 import (
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -78,7 +78,7 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
 		answer = sr.ResponseError{ErrorCode: sr.ErrSchemaNotFound.Code}
 	}
-	_ = json.NewEncoder(w).Encode(answer) // the client may be gone
+	_ = json.MarshalWrite(w, answer) // the client may be gone
 }
 
 // RoundTrip implements http.RoundTripper without a network.
