@@ -80,6 +80,8 @@ type Mirror struct {
 
 	noted map[string]bool // the topics whose notes Run has saved; only its goroutine uses this
 
+	notifying sync.Mutex // serialises the calls of Notify, which may block
+
 	mu        sync.Mutex // guards the fields below
 	topics    []*topic   // by name; each refresh makes new ones
 	refreshed time.Time  // when the last successful refresh began
@@ -142,10 +144,7 @@ func (m *Mirror) Run(ctx context.Context, once bool) error {
 
 // finishOnce copies the groups' offsets a last time, and judges the whole copy.
 func (m *Mirror) finishOnce(ctx context.Context, began time.Time) error {
-	timers.FollowLeader(ctx, patience, func() bool {
-		err := m.copyOffsets(ctx).err
-		return err != nil && !isFinal(err) && timers.Sleep(ctx, refreshPause)
-	})
+	_ = persist(ctx, patience, func() error { return m.copyOffsets(ctx).err }) // m.problems has the error
 	m.saveNotes(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -182,10 +181,7 @@ func (m *Mirror) start(ctx context.Context, mode mode) (stop func(), err error) 
 		following.Wait()
 		m.working.Wait()
 	}
-	timers.FollowLeader(ctx, statusTimeout, func() bool {
-		err = m.refresh(ctx)
-		return err != nil && !isFinal(err) && timers.Sleep(ctx, refreshPause)
-	})
+	err = persist(ctx, statusTimeout, func() error { return m.refresh(ctx) })
 	if _, ok := errors.AsType[unreadSource](err); ok && !isFinal(err) && mode != copying && ctx.Err() == nil {
 		m.tell("%v", err)
 		m.Source = nil
@@ -244,7 +240,8 @@ func (m *Mirror) setProblem(activity string, err error) {
 func (m *Mirror) isRetrying() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.ContainsFunc(slices.Collect(maps.Values(m.problems)), func(p *problem) bool { return !p.hopeless() })
+	mayPass := func(p *problem) bool { return p.state() == failing }
+	return slices.ContainsFunc(slices.Collect(maps.Values(m.problems)), mayPass)
 }
 
 // mostRemarks bounds the remarks that a Mirror remembers. Beyond it they are told again.
@@ -254,15 +251,17 @@ const mostRemarks = 100_000
 func (m *Mirror) tell(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.Notify == nil || m.told[text] {
-		return
-	}
-	if len(m.told) == mostRemarks {
+	told := m.told[text]
+	if !told && len(m.told) == mostRemarks {
 		clear(m.told)
 	}
 	m.told[text] = true
-	m.Notify(text)
+	m.mu.Unlock()
+	if !told && m.Notify != nil {
+		m.notifying.Lock()
+		defer m.notifying.Unlock()
+		m.Notify(text)
+	}
 }
 
 func (m *Mirror) tellOmissions() {

@@ -69,7 +69,7 @@ func (w *promotionWatch) await(ctx context.Context) (obstacles []string) {
 		if w.Force && wasSettled && waited > lookTime && (groups.err == nil || waited > patience) {
 			return w.atAGlance(groups)
 		}
-		if len(obstacles) > 0 && (waited > w.Wait+w.Quiet || w.stopped() && !w.Force) {
+		if len(obstacles) > 0 && (waited > w.Wait+w.Quiet || needsOperator(w.problemsOf(w.mirrors())) && !w.Force) {
 			return obstacles
 		}
 		if len(obstacles) > 0 && w.Waiting != nil && waited > roundPause/2 { // at first nothing is known
@@ -104,7 +104,7 @@ func (w *promotionWatch) lookAgain(ctx context.Context) []string {
 		fresh := w.refreshed.After(at)
 		w.mu.Unlock()
 		stale := func(t *topic) bool {
-			return t.flows() && !t.every(func(k known) bool { return k.seen.After(at) || k.problem != nil })
+			return t.some(func(k known) bool { return k.state < failing && !k.seen.After(at) })
 		}
 		if fresh && !slices.ContainsFunc(w.mirrors(), stale) {
 			return nil
@@ -113,9 +113,8 @@ func (w *promotionWatch) lookAgain(ctx context.Context) []string {
 	return []string{"the source has not answered for all partitions"}
 }
 
-// stopped says whether an obstacle needs an operator.
-func (w *promotionWatch) stopped() bool {
-	return slices.ContainsFunc(w.problemsOf(w.mirrors()), func(p Problem) bool { return p.Stopped })
+func needsOperator(problems []Problem) bool {
+	return slices.ContainsFunc(problems, func(p Problem) bool { return p.Stopped })
 }
 
 func (w *promotionWatch) problemsOf(mirrors []*topic) []Problem {
@@ -137,25 +136,19 @@ func (w *promotionWatch) ofRecords(quiet time.Duration) (obstacles []string) {
 	for _, p := range w.problemsOf(mirrors) {
 		obstacles = append(obstacles, p.String())
 	}
-	var chained, unknown, behind, open, watched []string
+	var chained []string
+	in := map[partitionState][]string{}
 	var lag int64
 	for _, t := range mirrors {
 		if t.flows() && t.source.isMirror() {
 			chained = append(chained, t.name)
 		}
-		for i, p := range t.progress {
-			k, where := p.read(), fmt.Sprint(t.name, "/", i)
-			offsets, ok := k.lag()
-			switch {
-			case !t.flows() || k.problem != nil:
-			case !ok:
-				unknown = append(unknown, where)
-			case offsets > 0 || k.end < k.source.end:
-				behind, lag = append(behind, where), lag+offsets
-			case k.source.stable >= 0 && k.source.stable < k.source.end:
-				open = append(open, where)
-			case quiet > 0 && k.seen.Sub(k.first) < quiet:
-				watched = append(watched, where)
+		for i, k := range t.partitions() {
+			if k.state == behind {
+				lag += k.lag()
+			}
+			if k.state != caughtUp || quiet > 0 && k.seen.Sub(k.first) < quiet {
+				in[k.state] = append(in[k.state], fmt.Sprint(t.name, "/", i))
 			}
 		}
 	}
@@ -165,10 +158,10 @@ func (w *promotionWatch) ofRecords(quiet time.Duration) (obstacles []string) {
 		}
 	}
 	add(chained, "the source's topic is a mirror too, and may lack records of its own source: promote it first")
-	add(unknown, "the lag is unknown")
-	add(behind, "the copy lacks %s", human.Plural(lag, "record"))
-	add(open, "a transaction is open at the source")
-	add(watched, "the source must be seen to stand still for %v", quiet)
+	add(in[unknown], "the lag is unknown")
+	add(in[behind], "the copy lacks %s", human.Plural(lag, "record"))
+	add(in[inTransaction], "a transaction is open at the source")
+	add(in[caughtUp], "the source must be seen to stand still for %v", quiet)
 	return append(obstacles, w.ofWriters(quiet)...)
 }
 
@@ -178,7 +171,7 @@ func (w *promotionWatch) ofWriters(within time.Duration) []string {
 		return nil
 	}
 	written := names(w.mirrors(), func(t *topic) bool {
-		return !t.every(func(k known) bool { return k.written.IsZero() || k.seen.Sub(k.written) >= within })
+		return t.some(func(k known) bool { return !k.written.IsZero() && k.seen.Sub(k.written) < within })
 	})
 	if len(written) == 0 {
 		return nil
@@ -234,14 +227,14 @@ func (w *promotionWatch) withoutSource(ctx context.Context) []string {
 	obstacles := []string{"the source is not reachable, so it is unknown what it has, and whether it is in use"}
 	mirrors := w.mirrors()
 	// oldest describes the oldest of the topics' times, and the topics that have none.
-	oldest := func(of func(note) int64, known, unknown string) {
+	oldest := func(of func(note) int64, ifDated, ifNot string) {
 		dated := slices.DeleteFunc(slices.Clone(mirrors), func(t *topic) bool { return of(t.note) == 0 })
 		if len(dated) > 0 {
 			first := slices.MinFunc(dated, func(a, b *topic) int { return cmp.Compare(of(a.note), of(b.note)) })
-			obstacles = append(obstacles, fmt.Sprintf(known, ago(of(first.note))))
+			obstacles = append(obstacles, fmt.Sprintf(ifDated, ago(of(first.note))))
 		}
 		if undated := names(mirrors, func(t *topic) bool { return of(t.note) == 0 }); len(undated) > 0 {
-			obstacles = append(obstacles, Some(undated)+": "+unknown)
+			obstacles = append(obstacles, Some(undated)+": "+ifNot)
 		}
 	}
 	oldest(func(n note) int64 { return n.Complete },

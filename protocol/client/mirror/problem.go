@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"balsa/internal/timers"
 	"balsa/protocol/kafkaerr"
 )
 
@@ -35,6 +36,15 @@ func isFinal(err error) bool {
 	code, ok := errors.AsType[*kerr.Error](err)
 	return ok && !code.Retriable && code != kerr.UnknownServerError && code != kerr.FencedLeaderEpoch &&
 		code != kerr.OffsetOutOfRange
+}
+
+// persist repeats an attempt until it succeeds, its error is final, or the timeout has passed.
+func persist(ctx context.Context, timeout time.Duration, attempt func() error) (err error) {
+	timers.FollowLeader(ctx, timeout, func() bool {
+		err = attempt()
+		return err != nil && !isFinal(err) && timers.Sleep(ctx, refreshPause)
+	})
+	return err
 }
 
 // atSource and atTarget say where an error comes from. They return nil for nil.
@@ -84,10 +94,15 @@ func (p *problem) followedBy(err error) *problem {
 // or has not heard of a new topic yet, gives answers that look final.
 const confirmation = 2 * time.Second
 
-// stopped says whether the problem needs an operator. p may be nil.
-func (p *problem) stopped() bool {
-	return p != nil && isFinal(p.err) && time.Since(p.since) >= confirmation
+// state returns the state of a partition that has this problem. Without one, that is the best state.
+func (p *problem) state() partitionState {
+	switch {
+	case p == nil:
+		return caughtUp
+	case isFinal(p.err) && time.Since(p.since) >= confirmation:
+		return stopped
+	case time.Since(p.since) >= patience:
+		return stuck
+	}
+	return failing
 }
-
-// hopeless says whether it is pointless to wait for the end of the problem. p may be nil.
-func (p *problem) hopeless() bool { return p.stopped() || p != nil && time.Since(p.since) >= patience }

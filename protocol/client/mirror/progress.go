@@ -10,6 +10,19 @@ import (
 	"balsa/protocol/rules/mirroring"
 )
 
+// partitionState says how the copy of a partition is doing. Each state is worse than the one before it.
+type partitionState uint8
+
+const (
+	caughtUp      partitionState = iota // the copy has all that the source was last seen to have
+	inTransaction                       // the same, but a transaction is open at the source
+	behind                              // the source has more
+	unknown                             // the source or the target has not answered lately
+	failing                             // it has a problem that may pass
+	stuck                               // that problem has lasted too long to wait for its end
+	stopped                             // the problem needs an operator
+)
+
 // progress describes the copy of one partition. Safe for concurrent use.
 type progress struct {
 	created int64 // when the mirror was created, in ms since 1970
@@ -21,6 +34,7 @@ type progress struct {
 
 // known is the content of a progress. Its times are those of this process, never of records.
 type known struct {
+	state      partitionState // only in the result of read
 	problem    *problem
 	start, end int64 // of the copy; end is -1 while they are unknown
 
@@ -47,7 +61,18 @@ func newProgress(t *topic) *progress {
 func (p *progress) read() known {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.known
+	k := p.known
+	switch {
+	case k.problem != nil:
+		k.state = k.problem.state()
+	case k.end < 0 || time.Since(k.seen) > patience:
+		k.state = unknown
+	case k.end < k.source.end:
+		k.state = behind
+	case k.source.stable >= 0 && k.source.stable < k.source.end:
+		k.state = inTransaction
+	}
+	return k
 }
 
 // fail records an error, and returns the problem. That is nil if there is only an interrupt.
@@ -132,41 +157,39 @@ func (k *known) takesOffsets() bool {
 	return k.end >= 0 && !k.first.IsZero() && (k.problem == nil || !isFinal(k.problem.err))
 }
 
-// lag returns the number of offsets that the copy lacks. ok is false if that is unknown.
-func (k *known) lag() (offsets int64, ok bool) {
-	if k.problem != nil || k.end < 0 || k.seen.IsZero() || time.Since(k.seen) > patience {
-		return 0, false
-	}
-	return max(0, k.source.end-max(k.end, k.source.start)), true
-}
+// lag returns the number of offsets that the copy lacks. It is valid in the states up to behind.
+func (k *known) lag() int64 { return max(0, k.source.end-max(k.end, k.source.start)) }
 
 // hasAll says whether the target has every partition of the source.
 func (t *topic) hasAll() bool { return t.flows() && len(t.progress) == len(t.source.leaders) }
 
-// every says whether a condition holds for all partitions of a topic.
-func (t *topic) every(holds func(known) bool) bool {
-	return !slices.ContainsFunc(t.progress, func(p *progress) bool { return !holds(p.read()) })
+// partitions returns the partitions of a mirror. A problem of the topic counts for the state of each.
+func (t *topic) partitions() []known {
+	all := make([]known, len(t.progress))
+	for i, p := range t.progress {
+		all[i] = p.read()
+		all[i].state = max(all[i].state, t.problem.state())
+	}
+	return all
 }
+
+// some says whether a condition holds for a partition of a topic.
+func (t *topic) some(holds func(known) bool) bool { return slices.ContainsFunc(t.partitions(), holds) }
 
 // completeSince says whether the target has all that the source had at a time.
 func completeSince(topics []*topic, at time.Time) bool {
+	lacks := func(k known) bool { return !k.complete.After(at) || k.state == stopped }
 	return !slices.ContainsFunc(topics, func(t *topic) bool {
-		return !t.isPromoted() && !(t.hasAll() && t.configsProblem == nil && t.every(func(k known) bool {
-			return k.complete.After(at) && !k.problem.stopped()
-		}))
+		return !t.isPromoted() && (!t.hasAll() || t.configsProblem != nil || t.some(lacks))
 	})
 }
 
 // settled is completeSince, except for the topics and partitions for which there is no point in waiting.
 func settled(topics []*topic, at time.Time) bool {
-	waited := time.Since(at) > patience
+	awaited := func(k known) bool { return !k.complete.After(at) && k.state < stuck }
 	return !slices.ContainsFunc(topics, func(t *topic) bool {
-		if t.isPromoted() || t.problem.hopeless() {
-			return false
-		}
-		if !t.flows() || !waited && (!t.hasAll() || t.configsProblem != nil && !t.configsProblem.stopped()) {
-			return true
-		}
-		return !t.every(func(k known) bool { return k.complete.After(at) || k.problem.hopeless() })
+		changing := !t.hasAll() || t.configsProblem != nil && t.configsProblem.state() < stopped
+		return !t.isPromoted() && t.problem.state() < stuck &&
+			(!t.flows() || changing && time.Since(at) <= patience || t.some(awaited))
 	})
 }

@@ -100,13 +100,10 @@ func names(topics []*topic, holds func(*topic) bool) []string {
 }
 
 // markPromoted is the step that cannot be undone. The leaders of the target do the rest by themselves.
-func (m *Mirror) markPromoted(ctx context.Context, topics []string) (err error) {
+func (m *Mirror) markPromoted(ctx context.Context, topics []string) error {
 	promoted := []setting{{mirroring.ConfigPromoted, strconv.FormatInt(time.Now().UnixMilli(), 10)}}
 	for chunk := range slices.Chunk(topics, 10*topicsAtOnce) {
-		timers.FollowLeader(ctx, patience, func() bool {
-			err = setConfigs(ctx, m.Target, chunk, promoted)
-			return err != nil && !isFinal(err) && timers.Sleep(ctx, refreshPause)
-		})
+		err := persist(ctx, patience, func() error { return setConfigs(ctx, m.Target, chunk, promoted) })
 		if err != nil {
 			return fmt.Errorf("promote: %w", err)
 		}

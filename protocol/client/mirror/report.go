@@ -90,7 +90,7 @@ func (l problemList) add(where string, p *problem) {
 		l[reason] = &Problem{Where: []string{}, Reason: reason, Since: p.since}
 	}
 	joined := l[reason]
-	if joined.Stopped = joined.Stopped || p.stopped(); p.since.Before(joined.Since) {
+	if joined.Stopped = joined.Stopped || p.state() == stopped; p.since.Before(joined.Since) {
 		joined.Since = p.since
 	}
 	if where != "" {
@@ -136,29 +136,28 @@ func (t *topic) report(problems problemList) TopicReport {
 		problems.add(t.name, &problem{errMorePartitions, t.first})
 	}
 	var lag int64
-	lagKnown := t.hasAll()
-	for i, p := range t.progress {
-		k := p.read()
-		offsets, ok := k.lag()
-		if lag, lagKnown = lag+offsets, lagKnown && ok; t.problem == nil {
+	worst := t.problem.state()
+	for i, k := range t.partitions() {
+		if lag, worst = lag+k.lag(), max(worst, k.state); t.problem == nil {
 			problems.add(fmt.Sprint(t.name, "/", i), k.problem)
 		}
-		if k.problem.stopped() {
+		if k.state == stopped {
 			r.StoppedPartitions++
 		}
 	}
 	n := t.noteNow()
 	r.LagSeconds, r.OffsetsAge = secondsSince(n.Complete), secondsSince(n.Offsets)
 	switch {
-	case t.problem.stopped():
+	case t.problem.state() == stopped:
 		r.State, r.StoppedPartitions = Stopped, r.Partitions
-	case r.StoppedPartitions > 0:
+	case worst == stopped:
 		r.State = Stopped
 	case t.target == nil:
 		r.State = Missing
-	case lagKnown && lag == 0:
+	case worst >= unknown || !t.hasAll():
+	case lag == 0:
 		r.State, r.Lag, r.LagSeconds = CaughtUp, &lag, new(0.0)
-	case lagKnown:
+	default:
 		r.State, r.Lag = Behind, &lag
 	}
 	return r

@@ -70,5 +70,5 @@ func (l *lane) confirmRules(ctx context.Context, writes []*write) {
 
 // awaitsRules says whether a lane has found the rules of a topic outdated.
 func (t *topic) awaitsRules() bool {
-	return !t.every(func(k known) bool { return k.problem == nil || !errors.Is(k.problem.err, errNewRules) })
+	return t.some(func(k known) bool { return k.problem != nil && errors.Is(k.problem.err, errNewRules) })
 }

@@ -351,3 +351,15 @@ func (w *world) wantAges(t TopicReport, age time.Duration) {
 		}
 	}
 }
+
+func TestABlockedRemarkHoldsUpNothingElse(t *testing.T) {
+	var m *Mirror
+	m = New(Config{Notify: func(text string) {
+		if !m.mu.TryLock() {
+			t.Fatal("Notify runs under the main mutex")
+		}
+		m.mu.Unlock()
+		m.tell("%s", text) // as each refresh repeats its remarks
+	}})
+	m.tell("a remark")
+}

@@ -41,12 +41,11 @@ func (m *Mirror) awaitVerdicts(ctx context.Context) {
 		topics, _ := m.current()
 		open := 0
 		for _, t := range topics {
-			if t.problem != nil && isFinal(t.problem.err) && !t.problem.stopped() {
+			if t.problem != nil && isFinal(t.problem.err) && t.problem.state() < stopped {
 				open++
 			}
-			for _, p := range t.progress {
-				k := p.read()
-				if _, known := k.lag(); t.flows() && !known && !k.problem.stopped() {
+			for _, k := range t.partitions() {
+				if t.flows() && k.state >= unknown && k.state < stopped {
 					open++
 				}
 			}
