@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"io"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/human"
@@ -30,7 +30,7 @@ import (
 func TestArchiveInStatusAndDoctor(t *testing.T) {
 	t.Parallel()
 	p := newPatient(t)
-	s := transcript{kafka: p.kafka}
+	s := clitest.Transcript{Kafka: p.Kafka}
 	failing := false
 	p.health = func(node int32, h *protocol.Health, disk *kmsg.DescribeLogDirsResponseDir) {
 		h.Archive = &protocol.ArchiveHealth{
@@ -49,16 +49,16 @@ func TestArchiveInStatusAndDoctor(t *testing.T) {
 		}
 	}
 	for _, failing = range []bool{false, true} {
-		s.run("", "cluster", "status")
-		s.run("", "doctor", "--timeout", "1m")
+		s.Run("", "cluster", "status")
+		s.Run("", "doctor", "--timeout", "1m")
 	}
-	s.run("", "cluster", "status", "--output", "json")
-	golden(t, "archive", s.text.String())
+	s.Run("", "cluster", "status", "--output", "json")
+	clitest.Golden(t, "archive", s.Text.String())
 }
 
 func TestArchiveAfterMistakes(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t, broker.Topic("old", 1))
+	k := clitest.NewBalsa(t, broker.Topic("old", 1))
 	for args, want := range map[string]string{
 		"create t --archive-after 1h":                         "needs nodes with the setting archive",
 		"alter old --archive-after 1h":                        "needs nodes with the setting archive",
@@ -66,7 +66,7 @@ func TestArchiveAfterMistakes(t *testing.T) {
 		"create t --archive-after 1M":                         "minutes or months",
 		"create t --archive-after 1h -c local.retention.ms=5": "both set local.retention.ms",
 	} {
-		k.try("", strings.Fields("topic "+args)...).fails(want)
+		k.Try("", strings.Fields("topic "+args)...).Fails(want)
 	}
 }
 
@@ -83,17 +83,18 @@ func TestArchiveAfterInConfiguration(t *testing.T) {
 }
 
 // lostArchive returns a node whose topic t has its first records only in an archive that lost them.
-func lostArchive(t *testing.T) *kafka {
+func lostArchive(t *testing.T) *clitest.Kafka {
 	t.Helper()
 	archive := t.TempDir()
-	k := newBalsa(t, broker.Settings(func(c *config.Config) { c.ArchiveLocation = archive }))
-	k.must("", "topic", "create", "t", "-p", "2", "-c", "segment.bytes=1MiB", "-c", "retention.ms=-1")
-	k.must("", "topic", "alter", "t", "--archive-after", "1ms")
+	k := clitest.NewBalsa(t, broker.Settings(func(c *config.Config) { c.ArchiveLocation = archive }))
+	k.Must("", "topic", "create", "t", "-p", "2", "-c", "segment.bytes=1MiB", "-c", "retention.ms=-1")
+	k.Must("", "topic", "alter", "t", "--archive-after", "1ms")
 	for range 4 {
-		k.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10)})
+		k.Produce(&kgo.Record{Topic: "t", Value: clitest.Noise(600 << 10)})
 	}
 	archived := regexp.MustCompile(`"local_start_offset": [1-9]`)
-	for poll := time.Tick(50 * time.Millisecond); !archived.MatchString(k.must("", "topic", "describe", "t", "-o", "json")); {
+	for poll := time.Tick(50 * time.Millisecond); !archived.MatchString(k.Must("", "topic", "describe", "t", "-o",
+		"json")); {
 		<-poll
 	}
 	if err := os.Rename(filepath.Join(archive, "segments"), filepath.Join(archive, "gone")); err != nil {
@@ -102,22 +103,15 @@ func lostArchive(t *testing.T) *kafka {
 	return k
 }
 
-// noise returns bytes that do not compress.
-func noise(n int) []byte {
-	b := make([]byte, n)
-	_, _ = rand.Read(b) // it never fails
-	return b
-}
-
 // endOn ends a command at its first output.
 type endOn struct {
-	lockedBuffer
+	clitest.LockedBuffer
 	end func()
 }
 
 func (e *endOn) Write(p []byte) (int, error) {
 	defer e.end()
-	return e.lockedBuffer.Write(p)
+	return e.LockedBuffer.Write(p)
 }
 
 const stalled = "partition t/0 are in the archive, which fails or is slow"
@@ -130,21 +124,30 @@ func TestReadersOfALostArchive(t *testing.T) {
 		"group reset-offsets g --topic t --to-time 2001-01-01 --timeout 2s": stalled,
 		"consume t --from 2001-01-01 --exit --timeout 2s":                   stalled,
 	} {
-		if stdout, stderr, _ := k.balsa("", strings.Fields(args)...); !strings.Contains(stdout+stderr, want) {
+		if stdout, stderr, _ := k.Balsa("", strings.Fields(args)...); !strings.Contains(stdout+stderr, want) {
 			t.Errorf("%s: %s%s", args, stdout, stderr)
 		}
 	}
-	k.must("", "consume", "t", "--from", "2001-01-01", "--exit", "--partition", "1") // it needs no archive
-	if status := k.must("", "cluster", "status"); !strings.Contains(status, "warning: reading from the archive has failed on node 1") {
+	k.Must("", "consume", "t", "--from", "2001-01-01", "--exit", "--partition", "1") // it needs no archive
+	if status := k.Must(
+		"", "cluster", "status",
+	); !strings.Contains(
+		status,
+		"warning: reading from the archive has failed on node 1",
+	) {
 		t.Errorf("status: %s", status)
 	}
 	t.Run("waiting readers", func(t *testing.T) { testWaitingReaders(t, k) })
-	if _, stderr, _ := k.balsa("", "topic", "delete", "t"); !strings.Contains(stderr, "with 4 records (on the disks and in the archive)") {
+	if _, stderr, _ := k.Balsa(
+		"", "topic", "delete", "t",
+	); !strings.Contains(
+		stderr, "with 4 records (on the disks and in the archive)",
+	) {
 		t.Errorf("delete: %s", stderr)
 	}
 }
 
-func testWaitingReaders(t *testing.T, k *kafka) {
+func testWaitingReaders(t *testing.T, k *clitest.Kafka) {
 	for _, args := range []string{"consume t", "consume t --group g", "consume t --group timed --from 2001-01-01", "topic export t --quiet"} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
@@ -152,7 +155,7 @@ func testWaitingReaders(t *testing.T, k *kafka) {
 			defer cancel()
 			errs := &endOn{end: cancel}
 			std := &cli.Streams{In: strings.NewReader(""), Out: io.Discard, Err: errs}
-			run(ctx, strings.Fields(args+" --brokers "+k.brokers), std)
+			run(ctx, strings.Fields(args+" --brokers "+k.Brokers), std)
 			if !strings.Contains(errs.String(), stalled) {
 				t.Error(errs.String())
 			}
@@ -161,7 +164,7 @@ func testWaitingReaders(t *testing.T, k *kafka) {
 	t.Run("with a timeout", func(t *testing.T) {
 		t.Parallel()
 		c := recordcmd.ConsumeCmd{
-			Connection: connect.Connection{Brokers: []string{k.brokers}, Timeout: time.Minute}, Topics: []string{"t"},
+			Connection: connect.Connection{Brokers: []string{k.Brokers}, Timeout: time.Minute}, Topics: []string{"t"},
 			IdleTimeout: time.Millisecond, Stalled: func(error) {},
 		}
 		err := c.Read(t.Context(), io.Discard, recordcmd.PrintJSON, recordcmd.Position{}, false)

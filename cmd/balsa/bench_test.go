@@ -8,17 +8,28 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/recordcmd"
 )
 
 func TestBench(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t)
+	k := clitest.NewKafka(t)
 	pid := strconv.Itoa(os.Getpid())
 	var produced, consumed, exchanged recordcmd.BenchResult
-	decode(t, k.must("", "bench", "produce", "--topic", "b", "--records", "5000", "--size", "100", "--partitions", "3", "--producers", "2", "--json", "--server-pids", pid), &produced)
-	decode(t, k.must("", "bench", "consume", "--topic", "b", "--json"), &consumed)
-	decode(t, k.must("", "bench", "end-to-end", "--records", "500", "--rate", "5000", "--size", "64", "--json"), &exchanged)
+	clitest.Decode(
+		t,
+		k.Must(
+			"", "bench", "produce", "--topic", "b", "--records", "5000", "--size", "100", "--partitions", "3",
+			"--producers", "2", "--json", "--server-pids", pid,
+		),
+		&produced,
+	)
+	clitest.Decode(t, k.Must("", "bench", "consume", "--topic", "b", "--json"), &consumed)
+	clitest.Decode(
+		t, k.Must("", "bench", "end-to-end", "--records", "500", "--rate", "5000", "--size", "64", "--json"),
+		&exchanged,
+	)
 	for _, r := range []recordcmd.BenchResult{produced, consumed, exchanged} {
 		if r.Failed != 0 || r.Seconds <= 0 || r.RecordsPerS <= 0 || r.MBPerS <= 0 {
 			t.Errorf("result %+v", r)
@@ -36,18 +47,18 @@ func TestBench(t *testing.T) {
 	if produced.Server == nil || len(produced.Servers) != 1 || produced.Servers[0].PeakRSS <= 0 {
 		t.Errorf("the server's part is %+v", produced.Server)
 	}
-	if topics := k.must("", "topic", "list"); strings.Contains(topics, "bench-") || !strings.Contains(topics, "b ") {
+	if topics := k.Must("", "topic", "list"); strings.Contains(topics, "bench-") || !strings.Contains(topics, "b ") {
 		t.Errorf("a topic of the bench's own must go, a named one stay:\n%s", topics)
 	}
 }
 
 func TestBenchWritesToAllPartitions(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(3, "t"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(3, "t"))
 	// The client draws a partition after each 64 KiB, so 300 draws find all three.
-	k.must("", "bench", "produce", "--topic", "t", "--records", "300", "--size", "65536", "--rate", "3000")
+	k.Must("", "bench", "produce", "--topic", "t", "--records", "300", "--size", "65536", "--rate", "3000")
 	for _, partition := range []string{"0", "1", "2"} {
-		if k.must("", "consume", "t", "--partition", partition, "--exit", "--max", "1") == "" {
+		if k.Must("", "consume", "t", "--partition", partition, "--exit", "--max", "1") == "" {
 			t.Errorf("partition %s is empty", partition)
 		}
 	}
@@ -55,7 +66,7 @@ func TestBenchWritesToAllPartitions(t *testing.T) {
 
 func TestBenchMistakes(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
 	for want, args := range map[string][]string{
 		"--topic is missing":      {"consume"},
 		"--records":               {"produce", "--records", "0"},
@@ -63,6 +74,6 @@ func TestBenchMistakes(t *testing.T) {
 		"--rate":                  {"produce", "--rate=-1"},
 		"process 999999999":       {"produce", "--topic", "t", "--server-pids", "999999999"},
 	} {
-		k.try("", append([]string{"bench"}, args...)...).fails(want)
+		k.Try("", append([]string{"bench"}, args...)...).Fails(want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 func TestClusterFeatures(t *testing.T) {
@@ -22,7 +23,7 @@ func TestClusterFeatures(t *testing.T) {
 		{"archive.version=0", "may have archived segments", cli.ExitFailed},
 		{"", `archive.version +1 +1\n`, cli.ExitOK},
 	} {
-		stdout, stderr, code := balsa(t, "", "cluster", "features", "-b", address, "--raise="+step.raise)
+		stdout, stderr, code := clitest.Balsa(t, "", "cluster", "features", "-b", address, "--raise="+step.raise)
 		if code != step.code || !regexp.MustCompile(step.want).MatchString(stdout+stderr) {
 			t.Errorf("exit code %d, want %+v:\n%s%s", code, step, stdout, stderr)
 		}

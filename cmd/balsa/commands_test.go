@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,43 +13,48 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/recordcmd"
-	"balsa/internal/textfile"
 	"balsa/protocol/client/operator"
 )
 
 func TestTopicCommands(t *testing.T) {
 	t.Parallel()
-	s := &transcript{kafka: newKafka(t, kfake.BrokerConfigs(map[string]string{"default.replication.factor": "3"}))}
-	s.run("", "topic", "list")
-	s.run("", "topic", "create", "orders", "--partitions", "2", "--replicas", "3", "--config", "retention.ms=1000")
-	s.run("", "topic", "create", "orders")
-	s.run("", "topic", "create", "orders", "--if-not-exists")
-	s.run("", "topic", "create", "wide", "--replicas", "9")
-	s.run("", "topic", "create", "bad", "--partitions", "0")
-	s.run("", "topic", "create", "bad", "--config", "retention.ms")
-	s.run("", "topic", "create", "payments", "--partitions", "1", "--replicas", "1", "--output", "json")
-	s.run("", "topic", "list")
-	s.run("", "topic", "list", "--output", "json")
-	s.run("", "topic", "describe", "ordes")
-	s.run("", "topic", "alter", "orders")
-	s.run("", "topic", "alter", "orders", "--partitions", "1")
-	s.run("", "topic", "alter", "orders", "--delete-config", "retention.m")
-	s.run("", "topic", "alter", "orders", "--partitions", "3", "--config", "retention.bytes=5", "--delete-config", "retention.ms")
-	s.run("", "topic", "delete", "orders", "paymets")
-	s.run("", "topic", "delete", "orders", "payments")
-	s.run("", "topic", "delete", "orders", "--if-exists")
-	golden(t, "topic", s.text.String())
+	s := &clitest.Transcript{
+		Kafka: clitest.NewKafka(t, kfake.BrokerConfigs(map[string]string{"default.replication.factor": "3"})),
+	}
+	s.Run("", "topic", "list")
+	s.Run("", "topic", "create", "orders", "--partitions", "2", "--replicas", "3", "--config", "retention.ms=1000")
+	s.Run("", "topic", "create", "orders")
+	s.Run("", "topic", "create", "orders", "--if-not-exists")
+	s.Run("", "topic", "create", "wide", "--replicas", "9")
+	s.Run("", "topic", "create", "bad", "--partitions", "0")
+	s.Run("", "topic", "create", "bad", "--config", "retention.ms")
+	s.Run("", "topic", "create", "payments", "--partitions", "1", "--replicas", "1", "--output", "json")
+	s.Run("", "topic", "list")
+	s.Run("", "topic", "list", "--output", "json")
+	s.Run("", "topic", "describe", "ordes")
+	s.Run("", "topic", "alter", "orders")
+	s.Run("", "topic", "alter", "orders", "--partitions", "1")
+	s.Run("", "topic", "alter", "orders", "--delete-config", "retention.m")
+	s.Run(
+		"", "topic", "alter", "orders", "--partitions", "3", "--config", "retention.bytes=5", "--delete-config",
+		"retention.ms",
+	)
+	s.Run("", "topic", "delete", "orders", "paymets")
+	s.Run("", "topic", "delete", "orders", "payments")
+	s.Run("", "topic", "delete", "orders", "--if-exists")
+	clitest.Golden(t, "topic", s.Text.String())
 }
 
 // kfake chooses random leaders, so this test checks only the stable parts of the output.
 func TestTopicDescribe(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(2, "orders"))
-	k.produce(&kgo.Record{Topic: "orders", Partition: 1, Value: []byte("x")})
-	k.must("", "topic", "alter", "orders", "--config", "retention.ms=1000")
+	k := clitest.NewKafka(t, kfake.SeedTopics(2, "orders"))
+	k.Produce(&kgo.Record{Topic: "orders", Partition: 1, Value: []byte("x")})
+	k.Must("", "topic", "alter", "orders", "--config", "retention.ms=1000")
 	var topics []describedTopic
-	decode(t, k.must("", "topic", "describe", "orders", "--output", "json"), &topics)
+	clitest.Decode(t, k.Must("", "topic", "describe", "orders", "--output", "json"), &topics)
 	if len(topics) != 1 || len(topics[0].Partitions) != 2 || len(topics[0].ID) != 22 {
 		t.Fatalf("described %+v", topics)
 	}
@@ -60,11 +64,11 @@ func TestTopicDescribe(t *testing.T) {
 	if c := topics[0].Configs; len(c) != 1 || c[0].Name != "retention.ms" || *c[0].Value != "1000" {
 		t.Errorf("configs are %+v", c)
 	}
-	decode(t, k.must("", "topic", "describe", "orders", "--configs", "--output", "json"), &topics)
+	clitest.Decode(t, k.Must("", "topic", "describe", "orders", "--configs", "--output", "json"), &topics)
 	if len(topics[0].Configs) < 5 {
 		t.Errorf("--configs shows only %d configs", len(topics[0].Configs))
 	}
-	table := k.must("", "topic", "describe", "orders")
+	table := k.Must("", "topic", "describe", "orders")
 	if !strings.Contains(table, "PARTITION  LEADER  EPOCH") || !strings.Contains(table, "retention.ms  1000") {
 		t.Errorf("table is\n%s", table)
 	}
@@ -72,14 +76,19 @@ func TestTopicDescribe(t *testing.T) {
 
 func TestProduceAndConsume(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(3, "lines"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(3, "lines"))
 	input := "a:1\nb:2\na:3\n:4\nc:\nlast:without newline"
 	var summary recordcmd.Summary
-	decode(t, k.must(input, "produce", "lines", "--key-separator", ":", "--header", "from=test", "--output", "json"), &summary)
+	clitest.Decode(
+		t, k.Must(input, "produce", "lines", "--key-separator", ":", "--header", "from=test", "--output", "json"),
+		&summary,
+	)
 	if summary.Records != 6 || summary.Failed != 0 {
 		t.Fatalf("summary %+v", summary)
 	}
-	got := strings.Split(strings.TrimSpace(k.must("", "consume", "lines", "--exit", "--format", `%k=%s;%h;%K;%S\n`)), "\n")
+	got := strings.Split(
+		strings.TrimSpace(k.Must("", "consume", "lines", "--exit", "--format", `%k=%s;%h;%K;%S\n`)), "\n",
+	)
 	slices.Sort(got)
 	want := []string{"=4;from=test;0;1", "a=1;from=test;1;1", "a=3;from=test;1;1", "b=2;from=test;1;1", "c=;from=test;1;0", "last=without newline;from=test;4;15"}
 	if !slices.Equal(got, want) {
@@ -89,7 +98,7 @@ func TestProduceAndConsume(t *testing.T) {
 
 func TestProduceCodecs(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "lines"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "lines"))
 	var want strings.Builder
 	for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
 		for i := range 100 {
@@ -97,46 +106,46 @@ func TestProduceCodecs(t *testing.T) {
 		}
 		lines := want.String()
 		last := lines[strings.Index(lines, codec+" 0\n"):]
-		k.must(last, "produce", "lines", "--compression", codec, "--partition", "0")
+		k.Must(last, "produce", "lines", "--compression", codec, "--partition", "0")
 	}
-	if got := k.must("", "consume", "lines", "--exit"); got != want.String() {
+	if got := k.Must("", "consume", "lines", "--exit"); got != want.String() {
 		t.Errorf("consumed %d bytes, produced %d", len(got), want.Len())
 	}
 }
 
 func TestProduceMistakes(t *testing.T) {
 	t.Parallel()
-	s := &transcript{kafka: newKafka(t, kfake.SeedTopics(1, "lines"))}
-	s.run("a:1\nno separator\n", "produce", "lines", "--key-separator", ":")
-	s.run("a\tb\nno separator\n", "produce", "lines", "-K", `\t`)
-	s.run("{\"value\":\"a\"}\nb\n", "produce", "lines", "--input", "json")
-	s.run("short\n12345678901\n", "produce", "lines", "--max-record", "10")
-	s.run("1234567890\n", "produce", "lines", "--max-record", "10", "--acks", "1")
-	s.run("x\n", "produce", "lines", "--partition", "7", "--delivery-timeout", "2s")
-	s.run("x\n", "produce", "lines", "--header", "nope")
-	s.run("x\n", "produce", "lines", "--key", "a", "--key-separator", ":")
-	s.run("x\n", "produce", "lines", "--compression", "brotli")
-	s.run("", "produce", "lines", "/does/not/exist")
-	s.run("x\n", "produce")
-	golden(t, "produce-mistakes", s.text.String())
+	s := &clitest.Transcript{Kafka: clitest.NewKafka(t, kfake.SeedTopics(1, "lines"))}
+	s.Run("a:1\nno separator\n", "produce", "lines", "--key-separator", ":")
+	s.Run("a\tb\nno separator\n", "produce", "lines", "-K", `\t`)
+	s.Run("{\"value\":\"a\"}\nb\n", "produce", "lines", "--input", "json")
+	s.Run("short\n12345678901\n", "produce", "lines", "--max-record", "10")
+	s.Run("1234567890\n", "produce", "lines", "--max-record", "10", "--acks", "1")
+	s.Run("x\n", "produce", "lines", "--partition", "7", "--delivery-timeout", "2s")
+	s.Run("x\n", "produce", "lines", "--header", "nope")
+	s.Run("x\n", "produce", "lines", "--key", "a", "--key-separator", ":")
+	s.Run("x\n", "produce", "lines", "--compression", "brotli")
+	s.Run("", "produce", "lines", "/does/not/exist")
+	s.Run("x\n", "produce")
+	clitest.Golden(t, "produce-mistakes", s.Text.String())
 }
 
 func TestProduceFile(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "lines"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "lines"))
 	file := filepath.Join(t.TempDir(), "lines.txt")
 	if err := os.WriteFile(file, []byte("one\r\ntwo\n\nthree\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	k.must("ignored", "produce", "lines", file)
-	if got := k.must("", "consume", "lines", "--exit"); got != "one\ntwo\n\nthree\n" {
+	k.Must("ignored", "produce", "lines", file)
+	if got := k.Must("", "consume", "lines", "--exit"); got != "one\ntwo\n\nthree\n" {
 		t.Errorf("consumed %q", got)
 	}
 }
 
 func TestConsumePositionsAndFormats(t *testing.T) {
 	t.Parallel()
-	s := &transcript{kafka: newKafka(t, kfake.SeedTopics(2, "log"))}
+	s := &clitest.Transcript{Kafka: clitest.NewKafka(t, kfake.SeedTopics(2, "log"))}
 	var records []*kgo.Record
 	for i := range 6 {
 		records = append(records, &kgo.Record{
@@ -146,9 +155,9 @@ func TestConsumePositionsAndFormats(t *testing.T) {
 	}
 	records[2].Key, records[3].Value = nil, nil
 	records[1].Value = []byte{0xff, 0x00}
-	s.produce(records...)
+	s.Produce(records...)
 	at := func(args ...string) {
-		s.run("", append([]string{"consume", "log", "--partition", "0", "--exit"}, args...)...)
+		s.Run("", append([]string{"consume", "log", "--partition", "0", "--exit"}, args...)...)
 	}
 	at("--format", `%t/%p@%o %T %k=%v [%h] %K %V%%\x21\n`)
 	at("--from", "offset:2", "--format", `%o\n`)
@@ -164,21 +173,21 @@ func TestConsumePositionsAndFormats(t *testing.T) {
 	at("--from", "offset:x")
 	at("--format", "%q")
 	at("--format", `\q`)
-	s.run("", "consume", "log", "--partition", "9")
-	s.run("", "consume", "lgo")
-	s.run("", "consume", "log", "--group", "g", "--partition", "0")
-	golden(t, "consume", s.text.String())
+	s.Run("", "consume", "log", "--partition", "9")
+	s.Run("", "consume", "lgo")
+	s.Run("", "consume", "log", "--group", "g", "--partition", "0")
+	clitest.Golden(t, "consume", s.Text.String())
 }
 
 func TestConsumeGroupCommitsWhatItPrinted(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(2, "log"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(2, "log"))
 	for i := range 10 {
-		k.produce(&kgo.Record{Topic: "log", Partition: int32(i % 2), Value: []byte{byte('0' + i)}})
+		k.Produce(&kgo.Record{Topic: "log", Partition: int32(i % 2), Value: []byte{byte('0' + i)}})
 	}
-	first := k.must("", "consume", "log", "--group", "g", "--max", "3", "--format", "%v")
-	second := k.must("", "consume", "log", "--group", "g", "--exit", "--format", "%v")
-	third := k.must("", "consume", "log", "--group", "g", "--exit", "--format", "%v")
+	first := k.Must("", "consume", "log", "--group", "g", "--max", "3", "--format", "%v")
+	second := k.Must("", "consume", "log", "--group", "g", "--exit", "--format", "%v")
+	third := k.Must("", "consume", "log", "--group", "g", "--exit", "--format", "%v")
 	got := strings.Split(first+second, "")
 	slices.Sort(got)
 	if len(first) != 3 || strings.Join(got, "") != "0123456789" || third != "" {
@@ -188,37 +197,42 @@ func TestConsumeGroupCommitsWhatItPrinted(t *testing.T) {
 
 func TestGroupCommands(t *testing.T) {
 	t.Parallel()
-	s := &transcript{kafka: newKafka(t, kfake.SeedTopics(2, "log"))}
+	s := &clitest.Transcript{Kafka: clitest.NewKafka(t, kfake.SeedTopics(2, "log"))}
 	for i := range 10 {
-		s.produce(&kgo.Record{Topic: "log", Partition: int32(i % 2), Value: []byte("x"), Timestamp: time.UnixMilli(1_700_000_000_000 + int64(i)*1000)})
+		s.Produce(
+			&kgo.Record{
+				Topic: "log", Partition: int32(i % 2), Value: []byte("x"),
+				Timestamp: time.UnixMilli(1_700_000_000_000 + int64(i)*1000),
+			},
+		)
 	}
-	s.run("", "group", "list")
-	s.run("", "group", "describe", "readers")
-	s.must("", "consume", "log", "--group", "readers", "--exit")
-	s.run("", "group", "describe", "readers")
-	s.run("", "group", "describe", "reader")
-	s.run("", "group", "reset-offsets", "readers")
-	s.run("", "group", "reset-offsets", "readers", "--to-earliest", "--to-latest")
-	s.run("", "group", "reset-offsets", "readers", "--to-earliest")
-	s.run("", "group", "reset-offsets", "readers", "--shift-by", "-2", "--topic", "log:1")
-	s.run("", "group", "reset-offsets", "readers", "--to-offset", "99", "--topic", "log:0", "--output", "json")
-	s.run("", "group", "reset-offsets", "readers", "--to-time", "2023-11-14T22:13:24Z", "--execute")
-	s.run("", "group", "reset-offsets", "readers", "--to-time", "1700000004")
-	s.run("", "group", "reset-offsets", "readers", "--to-latest", "--topic", "log:7")
-	s.run("", "group", "reset-offsets", "new", "--to-latest", "--topic", "log", "--execute")
-	s.run("", "group", "describe", "readers", "--output", "json")
-	s.run("", "group", "delete", "readers", "new")
-	s.run("", "group", "delete", "readers", "new", "--yes")
-	s.run("", "group", "delete", "readers")
-	text := s.text.String()
+	s.Run("", "group", "list")
+	s.Run("", "group", "describe", "readers")
+	s.Must("", "consume", "log", "--group", "readers", "--exit")
+	s.Run("", "group", "describe", "readers")
+	s.Run("", "group", "describe", "reader")
+	s.Run("", "group", "reset-offsets", "readers")
+	s.Run("", "group", "reset-offsets", "readers", "--to-earliest", "--to-latest")
+	s.Run("", "group", "reset-offsets", "readers", "--to-earliest")
+	s.Run("", "group", "reset-offsets", "readers", "--shift-by", "-2", "--topic", "log:1")
+	s.Run("", "group", "reset-offsets", "readers", "--to-offset", "99", "--topic", "log:0", "--output", "json")
+	s.Run("", "group", "reset-offsets", "readers", "--to-time", "2023-11-14T22:13:24Z", "--execute")
+	s.Run("", "group", "reset-offsets", "readers", "--to-time", "1700000004")
+	s.Run("", "group", "reset-offsets", "readers", "--to-latest", "--topic", "log:7")
+	s.Run("", "group", "reset-offsets", "new", "--to-latest", "--topic", "log", "--execute")
+	s.Run("", "group", "describe", "readers", "--output", "json")
+	s.Run("", "group", "delete", "readers", "new")
+	s.Run("", "group", "delete", "readers", "new", "--yes")
+	s.Run("", "group", "delete", "readers")
+	text := s.Text.String()
 	// kfake places coordinators at random.
-	golden(t, "group", coordinator.ReplaceAllString(text, "${1}N"))
+	clitest.Golden(t, "group", clitest.Coordinator.ReplaceAllString(text, "${1}N"))
 }
 
 func TestClusterStatus(t *testing.T) {
-	k := newKafka(t, kfake.SeedTopics(4, "log"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(4, "log"))
 	var status operator.Health
-	decode(t, k.must("", "cluster", "status", "--nodes", "3", "--output", "json"), &status)
+	clitest.Decode(t, k.Must("", "cluster", "status", "--nodes", "3", "--output", "json"), &status)
 	leaders := 0
 	for _, node := range status.Nodes {
 		leaders += node.Leaders
@@ -229,7 +243,7 @@ func TestClusterStatus(t *testing.T) {
 	if !status.Healthy || leaders != 4 || status.Partitions != 4 || len(status.Nodes) != 3 {
 		t.Errorf("status %+v", status)
 	}
-	stdout, _, code := k.balsa("", "cluster", "status", "--nodes", "4")
+	stdout, _, code := k.Balsa("", "cluster", "status", "--nodes", "4")
 	if code != cli.ExitFailed || !strings.Contains(stdout, "UNHEALTHY") ||
 		!strings.Contains(stdout, "problem: 3 of 4 nodes are up") {
 		t.Errorf("exit code %d, %s", code, stdout)
@@ -250,12 +264,5 @@ func TestClusterStatusJudges(t *testing.T) {
 	status.Judge(2)
 	var text strings.Builder
 	printHealth(&text, &status)
-	golden(t, "cluster-unhealthy", text.String())
-}
-
-func decode(t *testing.T, text string, into any) {
-	t.Helper()
-	if err := json.Unmarshal([]byte(text), into, textfile.LenientJSON); err != nil {
-		t.Fatalf("%v in %s", err, text)
-	}
+	clitest.Golden(t, "cluster-unhealthy", text.String())
 }

@@ -10,12 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/internal/testenv"
 )
 
 func TestComplete(t *testing.T) {
-	k := newKafka(t, kfake.SeedTopics(1, "orders", "other"))
-	t.Setenv("BALSA_BROKERS", strings.Join(k.cluster.ListenAddrs(), ","))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "orders", "other"))
+	t.Setenv("BALSA_BROKERS", strings.Join(k.Cluster.ListenAddrs(), ","))
 	for _, test := range []struct {
 		typed string // up to the cursor
 		want  string
@@ -39,7 +40,7 @@ func TestComplete(t *testing.T) {
 		{"help topi", "topic"},
 	} {
 		words := strings.Split(test.typed, " ")
-		stdout, stderr, code := balsa(t, "", append([]string{"complete", "--"}, words...)...)
+		stdout, stderr, code := clitest.Balsa(t, "", append([]string{"complete", "--"}, words...)...)
 		var got []string
 		for line := range strings.Lines(stdout) {
 			word, _, _ := strings.Cut(strings.TrimSpace(line), "\t")

@@ -5,20 +5,11 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf16"
 
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/server/config"
 )
-
-// utf16LE returns text in the encoding that Windows' editors call "Unicode".
-func utf16LE(text string) string {
-	data := []byte{0xff, 0xfe}
-	for _, unit := range utf16.Encode([]rune(text)) {
-		data = append(data, byte(unit), byte(unit>>8))
-	}
-	return string(data)
-}
 
 // The encoding of the file and the spelling of its values make no difference.
 func TestConfigFilesAsPeopleHaveThem(t *testing.T) {
@@ -27,8 +18,9 @@ func TestConfigFilesAsPeopleHaveThem(t *testing.T) {
 		file string
 		want func(*config.Config)
 	}{
-		"byte-order mark":                 {"\ufeffrack: a\n", func(c *config.Config) { c.Rack = "a" }},
-		"UTF-16":                          {utf16LE("rack: Zürich\r\n"), func(c *config.Config) { c.Rack = "Zürich" }},
+		"byte-order mark": {"\ufeffrack: a\n", func(c *config.Config) { c.Rack = "a" }},
+		"UTF-16": {clitest.UTF16LE("rack: Zürich\r\n"),
+			func(c *config.Config) { c.Rack = "Zürich" }},
 		"Windows lines":                   {"rack: a\r\nnode-id: 7\r\n", func(c *config.Config) { c.Rack, c.NodeID = "a", 7 }},
 		"names":                           {"Node_ID: 7\nlog.retention.ms: 5\n", func(c *config.Config) { c.NodeID, c.RetentionMs = 7, 5 }},
 		"days":                            {"log-retention-ms: 7d\nshutdown-grace: 1 min\n", func(c *config.Config) { c.RetentionMs, c.ShutdownGrace = 604_800_000, time.Minute }},

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/internal/human"
 	"balsa/internal/testenv"
@@ -56,7 +57,7 @@ type configList = []kmsg.DescribeConfigsResponseResourceConfig
 // describedConfigs asks a broker for the configs of itself, of a topic and of a group.
 func describedConfigs(t *testing.T) map[kmsg.ConfigResourceType]configList {
 	t.Helper()
-	k := newBalsa(t)
+	k := clitest.NewBalsa(t)
 	create := []string{"topic", "create", "t"}
 	for _, hidden := range []string{ // Kafka's configs that are shown only if they are set, with their defaults
 		"errors.deadletterqueue.group.enable=false", "max.decompressed.message.bytes=2147483639",
@@ -65,8 +66,8 @@ func describedConfigs(t *testing.T) map[kmsg.ConfigResourceType]configList {
 	} {
 		create = append(create, "-c", hidden)
 	}
-	k.must("", create...)
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.brokers))
+	k.Must("", create...)
+	client, err := kgo.NewClient(kgo.SeedBrokers(k.Brokers))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
 )
@@ -18,25 +19,25 @@ import (
 // The last stable record is aborted, and its marker lies behind an open transaction.
 func TestReadingEndsAtAnAbortedRecord(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "topic", "create", "t", "-p", "2")
-	k.transact("t", "committed", kgo.TryCommit)
-	aborted := k.begin("t", "aborted")
-	k.begin("t", "open")
+	k := clitest.NewBalsa(t)
+	k.Must("", "topic", "create", "t", "-p", "2")
+	transact(k, "t", "committed", kgo.TryCommit)
+	aborted := begin(k, "t", "aborted")
+	begin(k, "t", "open")
 	if err := aborted.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
 		t.Fatal(err)
 	}
-	if got := k.must("", "consume", "t", "-e", "--committed"); got != "committed\n" {
+	if got := k.Must("", "consume", "t", "-e", "--committed"); got != "committed\n" {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestNewGroupEndsIfItStartsAtTheEnd(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
-	k.produce(&kgo.Record{Topic: "t", Value: []byte("old")})
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
+	k.Produce(&kgo.Record{Topic: "t", Value: []byte("old")})
 	for from, want := range map[string]string{"end": "", "1h": "", "end-1": "old\n"} {
-		if got := k.must("", "consume", "t", "-e", "-g", from, "--from", from); got != want {
+		if got := k.Must("", "consume", "t", "-e", "-g", from, "--from", from); got != want {
 			t.Errorf("--from %s: got %q", from, got)
 		}
 	}
@@ -44,16 +45,16 @@ func TestNewGroupEndsIfItStartsAtTheEnd(t *testing.T) {
 
 func TestExportGivesUpOnASilentCluster(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
-	k.must("x\n", "produce", "t")
-	k.cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		k.cluster.KeepControl()
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
+	k.Must("x\n", "produce", "t")
+	k.Cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		k.Cluster.KeepControl()
 		return nil, io.EOF, true
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	c := recordcmd.ConsumeCmd{
-		Connection:  connect.Connection{Brokers: strings.Split(k.brokers, ","), Timeout: 5 * time.Second},
+		Connection:  connect.Connection{Brokers: strings.Split(k.Brokers, ","), Timeout: 5 * time.Second},
 		Topics:      []string{"t"},
 		IdleTimeout: time.Millisecond,
 	}

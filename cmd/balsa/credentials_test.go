@@ -1,17 +1,8 @@
 package main
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
-	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -21,87 +12,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
 
-// signedBy makes a certificate for names and addresses, and returns the file with its issuer.
-func signedBy(t *testing.T, change func(*x509.Certificate)) (pair tls.Certificate, caFile string) {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test authority"}, NotBefore: time.Now().Add(-time.Hour),
-		NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true, DNSNames: []string{"localhost"},
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-	}
-	if change != nil {
-		change(cert)
-	}
-	der, err := x509.CreateCertificate(rand.Reader, cert, cert, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	caFile = writeFile(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, caFile
-}
-
-func serverTLS(pair tls.Certificate) *tls.Config {
-	return &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
-}
-
-func writeFile(t *testing.T, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// hasTerminal reports whether the person who runs the tests could be asked for a password.
-func hasTerminal() bool {
-	terminal, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
-	if err == nil {
-		_ = terminal.Close()
-	}
-	return err == nil
-}
-
-// withProfiles gives the test a home of its own.
-func withProfiles(t *testing.T) (dir string) {
-	t.Helper()
-	home := t.TempDir()
-	t.Setenv("XDG_CONFIG_HOME", home)
-	return filepath.Join(home, "balsa")
-}
-
 func TestErrorsOfConnectionsNameCauseAndRemedy(t *testing.T) {
-	pair, ca := signedBy(t, nil)
-	_, otherCA := signedBy(t, nil)
-	elsewhere, elsewhereCA := signedBy(t, func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = []string{"kafka.example"}, nil })
-	old, oldCA := signedBy(t, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
-	strict := serverTLS(pair)
+	pair, ca := clitest.SignedBy(t, nil)
+	_, otherCA := clitest.SignedBy(t, nil)
+	elsewhere, elsewhereCA := clitest.SignedBy(
+		t, func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = []string{"kafka.example"}, nil },
+	)
+	old, oldCA := clitest.SignedBy(t, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
+	strict := clitest.ServerTLS(pair)
 	strict.ClientAuth = tls.RequireAnyClientCert
 	admin := kfake.Superuser("SCRAM-SHA-512", "admin", "secret")
-	password := writeFile(t, "password", "secret\n")
-	wrong := writeFile(t, "wrong", "guess\n")
+	password := clitest.WriteFile(t, "password", "secret\n")
+	wrong := clitest.WriteFile(t, "wrong", "guess\n")
 
-	plain := newKafka(t)
-	plain.cluster.ControlKey(int16(kmsg.SASLHandshake), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		plain.cluster.KeepControl()
+	plain := clitest.NewKafka(t)
+	plain.Cluster.ControlKey(int16(kmsg.SASLHandshake), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		plain.Cluster.KeepControl()
 		refused := req.ResponseKind().(*kmsg.SASLHandshakeResponse)
 		refused.ErrorCode = kerr.IllegalSaslState.Code
 		return refused, nil, true
 	})
-	encrypted := newKafka(t, kfake.TLS(serverTLS(pair)))
-	mutual := newKafka(t, kfake.TLS(strict))
-	misnamed := newKafka(t, kfake.TLS(serverTLS(elsewhere)))
-	expired := newKafka(t, kfake.TLS(serverTLS(old)))
-	users := newKafka(t, kfake.EnableSASL(), admin)
+	encrypted := clitest.NewKafka(t, kfake.TLS(clitest.ServerTLS(pair)))
+	mutual := clitest.NewKafka(t, kfake.TLS(strict))
+	misnamed := clitest.NewKafka(t, kfake.TLS(clitest.ServerTLS(elsewhere)))
+	expired := clitest.NewKafka(t, kfake.TLS(clitest.ServerTLS(old)))
+	users := clitest.NewKafka(t, kfake.EnableSASL(), admin)
 	for _, test := range []struct {
 		name    string
-		cluster *kafka
+		cluster *clitest.Kafka
 		flags   string
 		code    cli.ExitCode
 		want    string
@@ -159,13 +100,18 @@ func TestErrorsOfConnectionsNameCauseAndRemedy(t *testing.T) {
 		{"TLS", encrypted, "--ca-file " + ca, cli.ExitOK, ""},
 		{"user", users, "--as admin --password-file " + password, cli.ExitOK, ""},
 	} {
-		if hasTerminal() && test.name == "no password" {
+		if clitest.HasTerminal() && test.name == "no password" {
 			continue // it would be asked for
 		}
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			_, stderr, code := balsa(t, "", strings.Fields("topic list --timeout 5s --brokers "+test.cluster.cluster.ListenAddrs()[0]+" "+test.flags)...)
-			if code != test.code || !strings.Contains(stderr, test.want) || strings.Contains(stderr, "guess") || strings.Contains(stderr, "secret") {
+			_, stderr, code := clitest.Balsa(
+				t, "",
+				strings.Fields(
+					"topic list --timeout 5s --brokers "+test.cluster.Cluster.ListenAddrs()[0]+" "+test.flags,
+				)...)
+			if code != test.code || !strings.Contains(stderr, test.want) || strings.Contains(stderr, "guess") ||
+				strings.Contains(stderr, "secret") {
 				t.Errorf("exit code %d, want %d: %s", code, test.code, stderr)
 			}
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/connect"
 )
 
@@ -22,7 +23,7 @@ type hungBroker struct {
 	resume  func()
 }
 
-func newHungBroker(t *testing.T, k *kafka) hungBroker {
+func newHungBroker(t *testing.T, k *clitest.Kafka) hungBroker {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -40,7 +41,7 @@ func newHungBroker(t *testing.T, k *kafka) hungBroker {
 				defer conn.Close()
 				_ = conn.(*net.TCPConn).SetLinger(0)
 				<-running.Done()
-				broker, err := net.Dial("tcp", k.cluster.ListenAddrs()[0]) //nolint:noctx // a broker of this test
+				broker, err := net.Dial("tcp", k.Cluster.ListenAddrs()[0]) //nolint:noctx // a broker of this test
 				if err != nil {
 					return
 				}
@@ -55,10 +56,10 @@ func newHungBroker(t *testing.T, k *kafka) hungBroker {
 
 // With the first broker hung, a command of an hour's timeout ends at once.
 func TestHungBrokerDelaysNoCommand(t *testing.T) {
-	k := newKafka(t, kfake.SeedTopics(1, "log"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "log"))
 	hung := newHungBroker(t, k)
-	brokers := strings.Join(append([]string{hung.address}, k.cluster.ListenAddrs()...), ",")
-	stdout, stderr, code := balsa(t, "", "topic", "list", "--brokers", brokers, "--timeout", "1h")
+	brokers := strings.Join(append([]string{hung.address}, k.Cluster.ListenAddrs()...), ",")
+	stdout, stderr, code := clitest.Balsa(t, "", "topic", "list", "--brokers", brokers, "--timeout", "1h")
 	if code != cli.ExitOK || !strings.Contains(stdout, "log") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
@@ -66,19 +67,21 @@ func TestHungBrokerDelaysNoCommand(t *testing.T) {
 
 // A broker closes the connection after a failed login. The client may see that as a reset.
 func TestLoginThatEndsWithAReset(t *testing.T) {
-	front := newHungBroker(t, newKafka(t, kfake.EnableSASL(), kfake.Superuser(connect.SCRAM256, "older", "s3cret")))
+	front := newHungBroker(
+		t, clitest.NewKafka(t, kfake.EnableSASL(), kfake.Superuser(connect.SCRAM256, "older", "s3cret")),
+	)
 	front.resume()
 	t.Setenv("BALSA_PASSWORD", "s3cret")
-	try(t, "", "topic", "list", "--brokers", front.address, "--as", "older").exits(cli.ExitOK)
+	clitest.Try(t, "", "topic", "list", "--brokers", front.address, "--as", "older").Exits(cli.ExitOK)
 }
 
 // A broker that dies just after a connection was made loses no records.
 func TestClosedConnectionIsTriedAgain(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "log"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "log"))
 	connections, closed := 0, 0 // closed is the number of the connection that ends
-	k.cluster.ControlKey(int16(kmsg.ApiVersions), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		k.cluster.KeepControl()
+	k.Cluster.ControlKey(int16(kmsg.ApiVersions), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.Cluster.KeepControl()
 		if req.GetVersion() > 0 { // 0 is the dialer's own
 			connections++
 		}
@@ -86,7 +89,7 @@ func TestClosedConnectionIsTriedAgain(t *testing.T) {
 	})
 	for closed = 1; closed <= 8; closed++ {
 		connections = 0
-		k.must("x\n", "produce", "log")
+		k.Must("x\n", "produce", "log")
 	}
 }
 
@@ -122,7 +125,7 @@ func TestUnreachableBrokers(t *testing.T) {
 		"127.0.0.1:99999":                      "the port must be a number from 1 to 65535",
 		"127.0.0.1:kafka":                      "the port must be a number from 1 to 65535",
 	} {
-		_, stderr, code := balsa(t, "", "topic", "list", "--brokers", brokers)
+		_, stderr, code := clitest.Balsa(t, "", "topic", "list", "--brokers", brokers)
 		if code != cli.ExitUnreachable && code != cli.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("--brokers %s: exit code %d, %swant %q", brokers, code, stderr, want)
 		}
@@ -132,15 +135,15 @@ func TestUnreachableBrokers(t *testing.T) {
 // A broker may advertise an address that clients cannot reach. The error names that address,
 // because the user has not written it.
 func TestUnreachableAdvertisedAddress(t *testing.T) {
-	k := newKafka(t)
-	k.cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		k.cluster.KeepControl()
+	k := clitest.NewKafka(t)
+	k.Cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.Cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.MetadataResponse)
 		broker := kmsg.NewMetadataResponseBroker()
 		resp.ControllerID, broker.NodeID, broker.Host, broker.Port = 7, 7, "127.0.0.1", 1
 		resp.Brokers = append(resp.Brokers, broker)
 		return resp, nil, true
 	})
-	k.try("", "topic", "create", "log", "--timeout", "1s").
-		exits(cli.ExitUnreachable, "broker at 127.0.0.1:1, which cannot be reached", "--advertise")
+	k.Try("", "topic", "create", "log", "--timeout", "1s").
+		Exits(cli.ExitUnreachable, "broker at 127.0.0.1:1, which cannot be reached", "--advertise")
 }

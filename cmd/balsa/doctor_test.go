@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/internal/human"
 	"balsa/protocol"
 	"balsa/protocol/tagged"
@@ -17,7 +18,7 @@ import (
 
 // patient is a cluster with the faults that a test gives it.
 type patient struct {
-	*kafka
+	*clitest.Kafka
 	real       []string         // addresses, by node
 	advertised map[int32]string // in place of the real addresses
 	stopped    map[int32]string // addresses of nodes that send no heartbeats
@@ -25,11 +26,11 @@ type patient struct {
 }
 
 func newPatient(t *testing.T) *patient {
-	p := &patient{kafka: newKafka(t, kfake.ClusterID("patient"))}
-	p.real = p.cluster.ListenAddrs()
+	p := &patient{Kafka: clitest.NewKafka(t, kfake.ClusterID("patient"))}
+	p.real = p.Cluster.ListenAddrs()
 	answer := func(key kmsg.Key, with func(kmsg.Request) kmsg.Response) {
-		p.cluster.ControlKey(int16(key), func(req kmsg.Request) (kmsg.Response, error, bool) {
-			p.cluster.KeepControl()
+		p.Cluster.ControlKey(int16(key), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			p.Cluster.KeepControl()
 			return with(req), nil, true
 		})
 	}
@@ -71,7 +72,7 @@ func (p *patient) describeLogDirs(req kmsg.Request) kmsg.Response {
 	disk := kmsg.NewDescribeLogDirsResponseDir()
 	disk.Dir, disk.TotalBytes, disk.UsableBytes = "/data", 100<<30, 10<<30
 	h := protocol.Health{
-		Node: p.cluster.CurrentNode(), Version: "1.0", Now: time.Now(), Sync: 4 * time.Millisecond,
+		Node: p.Cluster.CurrentNode(), Version: "1.0", Now: time.Now(), Sync: 4 * time.Millisecond,
 		OpenFiles: 50, MaxOpenFiles: 1000, Connections: 5, MaxConnections: 400,
 	}
 	if p.health != nil {
@@ -107,17 +108,17 @@ func closedAddress(t *testing.T) string {
 
 func TestDoctor(t *testing.T) {
 	var text strings.Builder
-	visit := func(title string, k *kafka, args ...string) {
-		s := transcript{kafka: k}
-		s.run("", append([]string{"doctor", "--timeout", "1m"}, args...)...)
-		text.WriteString("# " + title + "\n" + s.text.String())
+	visit := func(title string, k *clitest.Kafka, args ...string) {
+		s := clitest.Transcript{Kafka: k}
+		s.Run("", append([]string{"doctor", "--timeout", "1m"}, args...)...)
+		text.WriteString("# " + title + "\n" + s.Text.String())
 	}
-	visit("Apache Kafka", newKafka(t, kfake.SeedTopics(2, "orders")))
+	visit("Apache Kafka", clitest.NewKafka(t, kfake.SeedTopics(2, "orders")))
 	p := newPatient(t)
-	visit("healthy", p.kafka)
+	visit("healthy", p.Kafka)
 
 	p.advertised = map[int32]string{0: closedAddress(t), 1: p.real[2]}
-	visit("a node advertises an address that nobody serves, and another one that of a third node", p.kafka)
+	visit("a node advertises an address that nobody serves, and another one that of a third node", p.Kafka)
 
 	p = newPatient(t)
 	p.stopped = map[int32]string{3: closedAddress(t)}
@@ -131,13 +132,13 @@ func TestDoctor(t *testing.T) {
 			h.DiskFullIn, h.OpenFiles, h.Connections = human.Day, 950, 390
 		}
 	}
-	visit("a stopped node, a clock that is behind, a full disk, and one that fills up", p.kafka)
-	visit("as JSON", p.kafka, "--output", "json")
-	golden(t, "doctor", text.String())
+	visit("a stopped node, a clock that is behind, a full disk, and one that fills up", p.Kafka)
+	visit("as JSON", p.Kafka, "--output", "json")
+	clitest.Golden(t, "doctor", text.String())
 }
 
 func TestDoctorWithoutBroker(t *testing.T) {
-	stdout, _, code := balsa(t, "", "doctor", "--brokers", closedAddress(t))
+	stdout, _, code := clitest.Balsa(t, "", "doctor", "--brokers", closedAddress(t))
 	if code != cli.ExitFailed || !strings.Contains(stdout, "✗ address") ||
 		!strings.Contains(stdout, "connection refused") || strings.Count(stdout, "\n") != 2 {
 		t.Errorf("exit code %d, %s", code, stdout)

@@ -14,19 +14,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/broker"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/server/config"
 )
 
 // frontEnds asks one node the same questions by the commands, the console and the metrics.
 type frontEnds struct {
-	*kafka
+	*clitest.Kafka
 	admin string // URL
 }
 
 func openFrontEnds(t *testing.T) *frontEnds {
 	t.Helper()
-	address := freeAddress(t)
-	k := newBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address }))
+	address := clitest.FreeAddress(t)
+	k := clitest.NewBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address }))
 	return &frontEnds{k, "http://" + address}
 }
 
@@ -71,15 +72,15 @@ func (d *frontEnds) agree(question, want string, answers map[string][2]string) {
 
 func (d *frontEnds) agreeOnLag(group, topic string, want int) {
 	d.Helper()
-	doctor, _, _ := d.balsa("", "doctor")
+	doctor, _, _ := d.Balsa("", "doctor")
 	inList := `name=` + group + `">.*?</td>\s*<td class="n">(\d+)`
 	metric := `balsa_group_lag_records\{group="` + group + `",topic="` + topic + `"\} (\d+)`
 	if group == topic { // a queue
 		metric = `balsa_queue_messages\{group="` + group + `",state="waiting",topic="` + topic + `"\} (\d+)`
 	}
 	d.agree("the lag of "+group, strconv.Itoa(want), map[string][2]string{
-		"group describe":      {d.must("", "group", "describe", group), `members 0  lag (\d+)`},
-		"top":                 {d.must("", "top", "-i", "100ms", "-n", "1"), group + ` +` + topic + ` +\d+ +(\d+)`},
+		"group describe":      {d.Must("", "group", "describe", group), `members 0  lag (\d+)`},
+		"top":                 {d.Must("", "top", "-i", "100ms", "-n", "1"), group + ` +` + topic + ` +\d+ +(\d+)`},
 		"doctor":              {doctor, group + ` \((\d+)\)`},
 		"the group's page":    {d.page("/groups?name="+group, nil), `<dt>Lag</dt><dd>(\d+)`},
 		"the list of groups":  {d.page("/groups", nil), inList},
@@ -92,14 +93,14 @@ func (d *frontEnds) agreeOnLag(group, topic string, want int) {
 func TestFrontEndsAgree(t *testing.T) {
 	t.Parallel()
 	d := openFrontEnds(t)
-	d.must("", "topic", "create", "orders", "-p", "3")
+	d.Must("", "topic", "create", "orders", "-p", "3")
 	for partition := range 3 {
-		d.must(strings.Repeat("x\n", 100), "produce", "orders", "--partition", fmt.Sprint(partition))
+		d.Must(strings.Repeat("x\n", 100), "produce", "orders", "--partition", fmt.Sprint(partition))
 	}
-	d.must("", "group", "reset-offsets", "partly", "--topic", "orders:0", "--to-latest", "--execute")
-	d.must("", "queue", "create", "jobs", "-p", "1", "--no-dead-letters")
-	d.produce(&kgo.Record{Topic: "jobs"}, &kgo.Record{Topic: "jobs"}, &kgo.Record{Topic: "jobs"})
-	d.must("", "queue", "receive", "jobs", "--ack")
+	d.Must("", "group", "reset-offsets", "partly", "--topic", "orders:0", "--to-latest", "--execute")
+	d.Must("", "queue", "create", "jobs", "-p", "1", "--no-dead-letters")
+	d.Produce(&kgo.Record{Topic: "jobs"}, &kgo.Record{Topic: "jobs"}, &kgo.Record{Topic: "jobs"})
+	d.Must("", "queue", "receive", "jobs", "--ack")
 	d.agreeOnLag("partly", "orders", 200)
 	d.agreeOnLag("jobs", "jobs", 2)
 
@@ -108,15 +109,15 @@ func TestFrontEndsAgree(t *testing.T) {
 		"+30": {"--shift-by=30", "100 30 30"}, "70": {"--to-offset=70", "70 70 70"}, "1h ago": {"--to-time=1h", "0 0 0"},
 	} {
 		d.agree("a reset to "+to, flag.want, map[string][2]string{
-			"the command": {d.must("", "group", "reset-offsets", "partly", flag.flag, "-o", "json"), `"new": (\d+)`},
+			"the command": {d.Must("", "group", "reset-offsets", "partly", flag.flag, "-o", "json"), `"new": (\d+)`},
 			"the console": {d.page("/groups/reset?name=partly&to="+url.QueryEscape(to), nil), `class="n wide">[^<]*</td><td class="n">(\d+)`},
 		})
 	}
 	d.page("/groups/reset", url.Values{"name": {"partly"}, "to": {"70"}})
 	d.agreeOnLag("partly", "orders", 90)
 
-	doctor, _, _ := d.balsa("", "doctor")
-	status, cluster := d.must("", "cluster", "status", "-o", "json"), d.page("/cluster", nil)
+	doctor, _, _ := d.Balsa("", "doctor")
+	status, cluster := d.Must("", "cluster", "status", "-o", "json"), d.page("/cluster", nil)
 	d.agree("the number of partitions", "4", map[string][2]string{
 		"cluster status": {status, `"partitions": (\d+)`},
 		"doctor":         {doctor, `(\d+) partitions, and none lacks`},
@@ -127,7 +128,7 @@ func TestFrontEndsAgree(t *testing.T) {
 		"the console":    {cluster, `<dt>Under-replicated</dt><dd>(\d+)`},
 		"the metrics":    {d.page("/metrics", nil), `balsa_partitions_under_replicated (\d+)`},
 	})
-	_, drain, _ := d.balsa("", "cluster", "drain", "1", "--plan")
+	_, drain, _ := d.Balsa("", "cluster", "drain", "1", "--plan")
 	d.agree("a drain of the only node", "Add a node first", map[string][2]string{
 		"the command": {strings.Replace(drain, "add", "Add", 1), `(Add a node first)`},
 		"the console": {d.page("/cluster/drain?node=1", nil), `(Add a node first)`},

@@ -7,17 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 // Records that were deleted are no lag: nobody can read them any more.
 func TestGroupLagWithoutDeletedRecords(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "log"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "log"))
 	for range 10 {
-		k.produce(&kgo.Record{Topic: "log", Value: []byte("x")})
+		k.Produce(&kgo.Record{Topic: "log", Value: []byte("x")})
 	}
-	k.must("", "consume", "log", "--group", "readers", "--max", "2")
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.cluster.ListenAddrs()...))
+	k.Must("", "consume", "log", "--group", "readers", "--max", "2")
+	client, err := kgo.NewClient(kgo.SeedBrokers(k.Cluster.ListenAddrs()...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,12 +31,16 @@ func TestGroupLagWithoutDeletedRecords(t *testing.T) {
 			t.Fatal(err, responses.Error())
 		}
 		var groups []describedGroup
-		decode(t, k.must("", "group", "describe", "readers", "-o", "json"), &groups)
+		clitest.Decode(t, k.Must("", "group", "describe", "readers", "-o", "json"), &groups)
 		if left := 10 - deleted; groups[0].TotalLag != left || groups[0].Offsets[0].Lag != left || groups[0].Offsets[0].Start != deleted {
 			t.Errorf("%d of 10 records deleted: %+v", deleted, groups[0])
 		}
 	}
-	if text := k.must("", "group", "describe", "readers"); !strings.Contains(text, "8 records deleted before the group read them") {
+	if text := k.Must(
+		"", "group", "describe", "readers",
+	); !strings.Contains(
+		text, "8 records deleted before the group read them",
+	) {
 		t.Errorf("nothing is said about the deleted records:\n%s", text)
 	}
 }
@@ -49,20 +55,20 @@ func TestGroupWithUnknownLag(t *testing.T) {
 }
 
 func TestGroupDescribesShareGroup(t *testing.T) {
-	k := newQueues(t)
-	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
-	k.must("", "queue", "send", "jobs", "one", "two", "three")
-	k.must("", "queue", "receive", "jobs", "--ack")
+	k := clitest.NewQueues(t)
+	k.Must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
+	k.Must("", "queue", "send", "jobs", "one", "two", "three")
+	k.Must("", "queue", "receive", "jobs", "--ack")
 	described := func(committed, lag int64) {
 		t.Helper()
 		var groups []describedGroup
-		decode(t, k.must("", "group", "describe", "jobs", "-o", "json"), &groups)
+		clitest.Decode(t, k.Must("", "group", "describe", "jobs", "-o", "json"), &groups)
 		if len(groups[0].Offsets) != 1 || groups[0].Offsets[0].Committed != committed || groups[0].TotalLag != lag {
 			t.Errorf("described %+v, want offset %d and lag %d", groups[0], committed, lag)
 		}
 	}
 	described(1, 2)
-	k.must("", "group", "reset-offsets", "jobs", "--to-earliest", "--execute")
+	k.Must("", "group", "reset-offsets", "jobs", "--to-earliest", "--execute")
 	described(0, 3)
-	k.must("", "group", "delete", "jobs", "--yes")
+	k.Must("", "group", "delete", "jobs", "--yes")
 }

@@ -11,13 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 // loseCoordinators makes the brokers know no coordinator for as many lookups as the result counts.
-func (k *kafka) loseCoordinators() (lookups *atomic.Int32) {
+func loseCoordinators(k *clitest.Kafka) (lookups *atomic.Int32) {
 	lookups = new(atomic.Int32)
-	k.cluster.ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		k.cluster.KeepControl()
+	k.Cluster.ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.Cluster.KeepControl()
 		if lookups.Load() == 0 {
 			return nil, nil, false
 		}
@@ -34,43 +35,43 @@ func (k *kafka) loseCoordinators() (lookups *atomic.Int32) {
 
 func TestGroupCommandsWaitForACoordinator(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "orders"))
-	lookups := k.loseCoordinators()
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "orders"))
+	lookups := loseCoordinators(k)
 	for _, command := range []string{
 		"group reset-offsets billing --topic orders --to-earliest --execute",
 		"group describe billing",
 		"group delete billing --yes",
 	} {
 		lookups.Store(2)
-		if k.must("", strings.Fields(command)...); lookups.Load() > 0 {
+		if k.Must("", strings.Fields(command)...); lookups.Load() > 0 {
 			t.Errorf("%s has met no election", command)
 		}
 	}
 	lookups.Store(1000)
-	k.try("", "group", "describe", "billing", "--timeout", "2s").exits(cli.ExitFailed, "COORDINATOR_NOT_AVAILABLE")
+	k.Try("", "group", "describe", "billing", "--timeout", "2s").Exits(cli.ExitFailed, "COORDINATOR_NOT_AVAILABLE")
 }
 
 func TestGroupListOutlivesABroker(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
-	k.must("", "group", "reset-offsets", "billing", "--topic", "orders", "--to-earliest", "--execute")
+	k := clitest.NewKafka(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
+	k.Must("", "group", "reset-offsets", "billing", "--topic", "orders", "--to-earliest", "--execute")
 	var asked atomic.Bool
-	k.cluster.ControlKey(int16(kmsg.ListGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+	k.Cluster.ControlKey(int16(kmsg.ListGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
 		asked.Store(true)
 		return nil, nil, false
 	})
 	// The metadata has a dead broker until the first attempt.
-	k.cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		k.cluster.KeepControl()
+	k.Cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.Cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.MetadataResponse)
-		for id, address := range []string{k.brokers, freeAddress(t)} {
+		for id, address := range []string{k.Brokers, clitest.FreeAddress(t)} {
 			at := netip.MustParseAddrPort(address)
 			b := kmsg.MetadataResponseBroker{NodeID: int32(id), Host: at.Addr().String(), Port: int32(at.Port())}
 			resp.Brokers = append(resp.Brokers, b)
 		}
 		return resp, nil, !asked.Load()
 	})
-	if out := k.must("", "group", "list"); !strings.Contains(out, "billing") {
+	if out := k.Must("", "group", "list"); !strings.Contains(out, "billing") {
 		t.Errorf("the list lacks the group:\n%s", out)
 	}
 }

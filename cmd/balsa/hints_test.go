@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/server"
@@ -20,9 +21,9 @@ import (
 
 func TestMessagesOfAnOrdinaryDay(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "topic", "create", "kt")
-	k.must("", "queue", "create", "jobs")
+	k := clitest.NewBalsa(t)
+	k.Must("", "topic", "create", "kt")
+	k.Must("", "queue", "create", "jobs")
 	for _, test := range []struct {
 		command string // with _ for a space
 		code    cli.ExitCode
@@ -47,7 +48,7 @@ func TestMessagesOfAnOrdinaryDay(t *testing.T) {
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "_", " ")
 		}
-		k.try("", args...).exits(test.code, test.want)
+		k.Try("", args...).Exits(test.code, test.want)
 	}
 }
 
@@ -60,22 +61,24 @@ func TestHintsForOtherServers(t *testing.T) {
 
 func TestDoctorSendsTheOwnerOfAQueueToItsStats(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "queue", "create", "jobs")
-	k.must("", "queue", "send", "jobs", "x")
-	if stdout, _, _ := k.balsa("", "doctor"); !strings.Contains(stdout, "`balsa queue stats`") {
+	k := clitest.NewBalsa(t)
+	k.Must("", "queue", "create", "jobs")
+	k.Must("", "queue", "send", "jobs", "x")
+	if stdout, _, _ := k.Balsa("", "doctor"); !strings.Contains(stdout, "`balsa queue stats`") {
 		t.Error(stdout)
 	}
 }
 
 func TestProfileIsNamedIfItsServerIsGone(t *testing.T) {
 	t.Setenv("BALSA_BROKERS", "")
-	gone := &connect.Profile{Brokers: []string{"127.0.0.1:1"}, Path: filepath.Join(withProfiles(t), "default.yaml")}
+	gone := &connect.Profile{
+		Brokers: []string{"127.0.0.1:1"}, Path: filepath.Join(clitest.WithProfiles(t), "default.yaml"),
+	}
 	if err := gone.Write(); err != nil {
 		t.Fatal(err)
 	}
 	for _, command := range []string{"topic list", "cluster status", "doctor"} {
-		stdout, stderr, _ := balsa(t, "", strings.Fields(command)...)
+		stdout, stderr, _ := clitest.Balsa(t, "", strings.Fields(command)...)
 		if said := stdout + stderr; !strings.Contains(said, "(profile default)") || !strings.Contains(said, "`balsa profile remove default`") {
 			t.Errorf("%s: %s", command, said)
 		}
@@ -84,20 +87,20 @@ func TestProfileIsNamedIfItsServerIsGone(t *testing.T) {
 
 func TestDoctorKeepsTheProfileOfAClusterThatServes(t *testing.T) {
 	t.Setenv("BALSA_BROKERS", "")
-	k := newBalsa(t)
-	path := filepath.Join(withProfiles(t), "default.yaml")
-	if err := (&connect.Profile{Brokers: []string{k.brokers, "127.0.0.1:1"}, Path: path}).Write(); err != nil {
+	k := clitest.NewBalsa(t)
+	path := filepath.Join(clitest.WithProfiles(t), "default.yaml")
+	if err := (&connect.Profile{Brokers: []string{k.Brokers, "127.0.0.1:1"}, Path: path}).Write(); err != nil {
 		t.Fatal(err)
 	}
-	remedy := "profile save --brokers " + k.brokers + " default"
-	said, _, _ := balsa(t, "", "doctor")
+	remedy := "profile save --brokers " + k.Brokers + " default"
+	said, _, _ := clitest.Balsa(t, "", "doctor")
 	if !strings.Contains(said, "`balsa "+remedy+"`") || strings.Contains(said, "profile remove") {
 		t.Fatal(said)
 	}
-	if _, stderr, _ := balsa(t, "", strings.Fields(remedy)...); stderr != "" {
+	if _, stderr, _ := clitest.Balsa(t, "", strings.Fields(remedy)...); stderr != "" {
 		t.Fatal(stderr)
 	}
-	if said, _, _ := balsa(t, "", "doctor"); strings.Contains(said, "127.0.0.1:1:") {
+	if said, _, _ := clitest.Balsa(t, "", "doctor"); strings.Contains(said, "127.0.0.1:1:") {
 		t.Error(said)
 	}
 }
@@ -130,8 +133,8 @@ func TestLogNamesDataAndConsole(t *testing.T) {
 }
 
 func TestListenerWithOneKindOfSCRAM(t *testing.T) {
-	withProfiles(t)
-	password := writeFile(t, "password", "secret")
+	clitest.WithProfiles(t)
+	password := clitest.WriteFile(t, "password", "secret")
 	for _, mechanism := range []string{connect.SCRAM256, connect.SCRAM512} {
 		cfg := config.Default()
 		listeners, err := config.ParseListeners("ADMIN://127.0.0.1:0,protocol=PLAINTEXT USER://127.0.0.1:0,protocol=SASL_PLAINTEXT")
@@ -140,12 +143,18 @@ func TestListenerWithOneKindOfSCRAM(t *testing.T) {
 		}
 		cfg.DataDir, cfg.Listeners, cfg.SASLMechanisms = t.TempDir(), listeners, []string{mechanism}
 		addresses := serve(t, cfg)
-		(&kafka{T: t, brokers: addresses["ADMIN"]}).must("", "user", "create", "ada", "--new-password-file", password)
-		users := &kafka{T: t, brokers: addresses["USER"]}
+		(&clitest.Kafka{T: t, Brokers: addresses["ADMIN"]}).Must(
+			"", "user", "create", "ada", "--new-password-file", password,
+		)
+		users := &clitest.Kafka{T: t, Brokers: addresses["USER"]}
 		for range 10 { // a client that offers both mechanisms succeeds by chance
-			users.must("", "topic", "list", "--as", "ada", "--password-file", password)
+			users.Must("", "topic", "list", "--as", "ada", "--password-file", password)
 		}
-		if _, stderr, _ := users.balsa("", "topic", "list", "--as", "ada", "--password-file", writeFile(t, "wrong", "x")); !strings.Contains(stderr, "password is wrong") {
+		if _, stderr, _ := users.Balsa(
+			"", "topic", "list", "--as", "ada", "--password-file", clitest.WriteFile(t, "wrong", "x"),
+		); !strings.Contains(
+			stderr, "password is wrong",
+		) {
 			t.Errorf("%s, with a wrong password: %s", mechanism, stderr)
 		}
 	}

@@ -7,11 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/connect"
 )
 
 func TestFirstWordsOfAKafkaUser(t *testing.T) {
-	k := newKafka(t)
+	k := clitest.NewKafka(t)
 	t.Setenv("BALSA_BROKERS", "")
 	for _, step := range [][2]string{
 		{"topic --create --topic orders --partitions 1 --replication-factor 2", "created topic orders: 1 partition, 2 replicas each"},
@@ -24,7 +25,9 @@ func TestFirstWordsOfAKafkaUser(t *testing.T) {
 		{"group reset-offsets g --topic orders --by-duration PT1H --execute", "(1h0m ago)"},
 		{"topic --delete --topic orders --yes", "deleted topic orders"},
 	} {
-		stdout, stderr, code := balsa(t, "a\nb\n", append(strings.Fields(step[0]), "--bootstrap-server", k.brokers)...)
+		stdout, stderr, code := clitest.Balsa(
+			t, "a\nb\n",
+			append(strings.Fields(step[0]), "--bootstrap-server", k.Brokers)...)
 		if code != cli.ExitOK || !strings.Contains(stdout+stderr, step[1]) {
 			t.Errorf("%s: exit code %d\n%s%s", step[0], code, stdout, stderr)
 		}
@@ -37,14 +40,20 @@ func TestFirstWordsOfAKafkaUser(t *testing.T) {
 
 // The files that client-config writes for other clients work with --command-config.
 func TestCommandConfig(t *testing.T) {
-	withProfiles(t)
+	clitest.WithProfiles(t)
 	const password = `p"a\u0041ß ${x}='`
-	pair, ca := signedBy(t, nil)
-	k := newKafka(t, kfake.TLS(serverTLS(pair)), kfake.EnableSASL(), kfake.Superuser(connect.SCRAM256, "admin", password))
-	java := k.must("", "client-config", "java", "--as", "admin", "--ca-file", ca, "--password-file", writeFile(t, "password", password))
+	pair, ca := clitest.SignedBy(t, nil)
+	k := clitest.NewKafka(
+		t, kfake.TLS(clitest.ServerTLS(pair)), kfake.EnableSASL(),
+		kfake.Superuser(connect.SCRAM256, "admin", password),
+	)
+	java := k.Must(
+		"", "client-config", "java", "--as", "admin", "--ca-file", ca, "--password-file",
+		clitest.WriteFile(t, "password", password),
+	)
 	for _, test := range []struct{ file, want string }{
 		{java, ""},
-		{utf16LE(strings.ReplaceAll(java, "\n", "\r\n")), ""},
+		{clitest.UTF16LE(strings.ReplaceAll(java, "\n", "\r\n")), ""},
 		{strings.Replace(java, "SASL_SSL", "SSL", 1), "wants a user"},
 		{strings.Replace(java, "SASL_SSL", "TLS", 1), "want PLAINTEXT, SSL"},
 		{java + "sasl.jaas.config=M required \\\r\n username=admin;\r\n# gr\xfc\xdfe\nsasl.password=" +
@@ -53,12 +62,14 @@ func TestCommandConfig(t *testing.T) {
 		{java + `sasl.jaas.config=password="\ud83d\ude00"`, "write the character itself"},
 		{java + "ssl.keystore.location=client.jks\n", "keytool"},
 	} {
-		_, stderr, code := balsa(t, "", "topic", "list", "--command-config", writeFile(t, "client.properties", test.file))
+		_, stderr, code := clitest.Balsa(
+			t, "", "topic", "list", "--command-config", clitest.WriteFile(t, "client.properties", test.file),
+		)
 		if (code == cli.ExitOK) != (test.want == "") || !strings.Contains(stderr, test.want) {
 			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
 		}
 	}
-	p, err := connect.ReadProperties(writeFile(t, "kcat.conf",
+	p, err := connect.ReadProperties(clitest.WriteFile(t, "kcat.conf",
 		"security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ada\nsasl.password=x\nssl.ca.location="+ca))
 	if err != nil || p.User != "ada" || p.Password != "x" || p.Mechanism != connect.Plain || p.CA == "" {
 		t.Errorf("the file of librdkafka is %+v, %v", p, err)
@@ -81,6 +92,6 @@ func TestKafkasFlagsAtOtherCommands(t *testing.T) {
 		"consume --topic t --offset 5":                "--from offset:N",
 		"acl --add --allow-principal User:a":          "--user alice",
 	} {
-		try(t, "", strings.Fields(line)...).exits(cli.ExitUsage, want)
+		clitest.Try(t, "", strings.Fields(line)...).Exits(cli.ExitUsage, want)
 	}
 }

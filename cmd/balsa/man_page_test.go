@@ -1,6 +1,8 @@
 package main
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestManualKeepsExamples(t *testing.T) {
 	var m manual

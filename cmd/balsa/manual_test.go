@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 // The manual has every command, and each flag that most commands share only once.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	page, stderr, code := balsa(t, "", "help", "--man")
+	page, stderr, code := clitest.Balsa(t, "", "help", "--man")
 	if code != cli.ExitOK || stderr != "" || !strings.HasPrefix(page, ".TH BALSA 1 ") {
 		t.Fatalf("exit code %d, %s%s", code, stderr, page)
 	}

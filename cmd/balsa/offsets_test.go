@@ -9,16 +9,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 // A partition has no leader during an election. Commands wait for it.
 func TestConsumeWaitsForLeader(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "log"))
-	k.produce(&kgo.Record{Topic: "log", Value: []byte("x")})
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "log"))
+	k.Produce(&kgo.Record{Topic: "log", Value: []byte("x")})
 	refused := 0
-	k.cluster.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		k.cluster.KeepControl()
+	k.Cluster.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.Cluster.KeepControl()
 		if refused++; refused > 1 {
 			return nil, nil, false
 		}
@@ -29,7 +31,7 @@ func TestConsumeWaitsForLeader(t *testing.T) {
 		resp.Topics = append(resp.Topics, topic)
 		return resp, nil, true
 	})
-	if got := k.must("", "consume", "log", "--exit"); got != "x\n" || refused < 2 {
+	if got := k.Must("", "consume", "log", "--exit"); got != "x\n" || refused < 2 {
 		t.Errorf("printed %q after %d requests", got, refused)
 	}
 }
@@ -52,10 +54,10 @@ func loseLeader(cluster *kfake.Cluster, name string) *atomic.Int32 {
 }
 
 func TestResetDoesNotWaitForOtherTopics(t *testing.T) {
-	k := newKafka(t, kfake.SeedTopics(1, "log", "lost"))
-	k.must("", "group", "reset-offsets", "g", "--topic", "lost", "--to-latest", "--execute")
-	refused := loseLeader(k.cluster, "lost")
-	k.must("", "group", "reset-offsets", "g", "--topic", "log", "--to-latest")
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "log", "lost"))
+	k.Must("", "group", "reset-offsets", "g", "--topic", "lost", "--to-latest", "--execute")
+	refused := loseLeader(k.Cluster, "lost")
+	k.Must("", "group", "reset-offsets", "g", "--topic", "log", "--to-latest")
 	if n := refused.Load(); n > 2 { // the start and the end
 		t.Errorf("it asked %d times for a topic that it does not reset", n)
 	}
@@ -63,10 +65,10 @@ func TestResetDoesNotWaitForOtherTopics(t *testing.T) {
 
 // A partition without a leader ends a reader of its topic. Other topics stay readable.
 func TestConsumeWithoutLeader(t *testing.T) {
-	k := newKafka(t, kfake.SeedTopics(1, "log", "lost"))
-	loseLeader(k.cluster, "lost")
-	k.must("", "consume", "log", "--exit")
-	_, stderr, _ := k.balsa("", "consume", "lost", "--exit", "--timeout", "300ms")
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "log", "lost"))
+	loseLeader(k.Cluster, "lost")
+	k.Must("", "consume", "log", "--exit")
+	_, stderr, _ := k.Balsa("", "consume", "lost", "--exit", "--timeout", "300ms")
 	if !strings.Contains(stderr, "partition lost/0 has no leader that answers") {
 		t.Errorf("printed %q", stderr)
 	}

@@ -12,18 +12,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol"
 	"balsa/protocol/tagged"
 )
 
 // silence makes the cluster leave all further requests of some kinds unanswered. The channel is closed
 // at the first one.
-func (k *kafka) silence(keys ...kmsg.Key) <-chan struct{} {
+func silence(k *clitest.Kafka, keys ...kmsg.Key) <-chan struct{} {
 	asked := make(chan struct{})
 	first := sync.OnceFunc(func() { close(asked) })
 	for _, key := range keys {
-		k.cluster.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-			k.cluster.KeepControl()
+		k.Cluster.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			k.Cluster.KeepControl()
 			first()
 			return nil, nil, true
 		})
@@ -54,8 +55,8 @@ func TestProduceEndsWhenNothingAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			k := newKafka(t, kfake.SeedTopics(1, "t"))
-			asked := k.silence(kmsg.Produce)
+			k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
+			asked := silence(k, kmsg.Produce)
 			ctx, interrupt := context.WithCancel(t.Context())
 			defer interrupt()
 			want := cli.ExitFailed
@@ -63,19 +64,23 @@ func TestProduceEndsWhenNothingAnswers(t *testing.T) {
 				want = cli.ExitInterrupted
 				go func() { <-asked; interrupt() }()
 			}
-			var out lockedBuffer
-			args := []string{"produce", "t", "--brokers", k.brokers, "--delivery-timeout=1s", c.flag}
+			var out clitest.LockedBuffer
+			args := []string{"produce", "t", "--brokers", k.Brokers, "--delivery-timeout=1s", c.flag}
 			code := run(ctx, args, &cli.Streams{In: c.input, Out: &out, Err: &out})
-			outcome{t, name, out.String(), code}.exits(want, c.want, "from line 1 of standard input on may be stored")
+			clitest.Outcome{
+				t, name, out.String(), code,
+			}.Exits(
+				want, c.want, "from line 1 of standard input on may be stored",
+			)
 		})
 	}
 }
 
 func TestBenchEndsWhenNothingAnswers(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
-	k.silence(kmsg.Produce)
-	k.try("", "bench", "produce", "--topic", "t", "--timeout", "1s").exits(cli.ExitFailed, "no broker has acknowledged")
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
+	silence(k, kmsg.Produce)
+	k.Try("", "bench", "produce", "--topic", "t", "--timeout", "1s").Exits(cli.ExitFailed, "no broker has acknowledged")
 }
 
 func TestReadersEndWhenNothingAnswers(t *testing.T) {
@@ -83,11 +88,11 @@ func TestReadersEndWhenNothingAnswers(t *testing.T) {
 	for _, args := range [][]string{{"consume", "t", "--exit"}, {"bench", "consume", "--topic", "t"}} {
 		t.Run(args[0], func(t *testing.T) {
 			t.Parallel()
-			k := newKafka(t, kfake.SeedTopics(1, "t"))
-			k.must("a\n", "produce", "t")
-			fetched := k.silence(kmsg.Fetch)
-			k.cluster.ControlKey(kmsg.ListOffsets.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-				k.cluster.KeepControl()
+			k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
+			k.Must("a\n", "produce", "t")
+			fetched := silence(k, kmsg.Fetch)
+			k.Cluster.ControlKey(kmsg.ListOffsets.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+				k.Cluster.KeepControl()
 				select {
 				case <-fetched:
 					return nil, nil, true
@@ -95,18 +100,18 @@ func TestReadersEndWhenNothingAnswers(t *testing.T) {
 					return nil, nil, false
 				}
 			})
-			k.try("", append(args, "--timeout", "1s")...).fails("not read: t-0 from offset 0")
+			k.Try("", append(args, "--timeout", "1s")...).Fails("not read: t-0 from offset 0")
 		})
 	}
 }
 
 // silenceRegistry makes the cluster leave the question for its schema registry unanswered. The channel is closed
 // at the first one.
-func (k *kafka) silenceRegistry() <-chan struct{} {
+func silenceRegistry(k *clitest.Kafka) <-chan struct{} {
 	asked := make(chan struct{})
 	first := sync.OnceFunc(func() { close(asked) })
-	k.cluster.ControlKey(kmsg.ApiVersions.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		k.cluster.KeepControl()
+	k.Cluster.ControlKey(kmsg.ApiVersions.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		k.Cluster.KeepControl()
 		versions, ok := req.(*kmsg.ApiVersionsRequest)
 		if !ok || !protocol.HasTag(&versions.UnknownTags, tagged.HasRegistry) {
 			return nil, nil, false
@@ -122,14 +127,16 @@ func TestMemberEndsWhileItsJoinIsUnanswered(t *testing.T) {
 	for name, early := range map[string]bool{"while it reads": false, "while it asks for the registry": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			k := newKafka(t, kfake.SeedTopics(1, "t"))
-			unanswered := []<-chan struct{}{k.silence(kmsg.JoinGroup)}
+			k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
+			unanswered := []<-chan struct{}{silence(k, kmsg.JoinGroup)}
 			if early {
-				unanswered = append(unanswered, k.silenceRegistry())
+				unanswered = append(unanswered, silenceRegistry(k))
 			}
 			ctx, interrupt := context.WithCancel(t.Context())
 			defer interrupt()
-			out, ended := background(ctx, "consume", "t", "--group", "g", "--timeout", "3s", "--brokers", k.brokers)
+			out, ended := clitest.Background(
+				ctx, "consume", "t", "--group", "g", "--timeout", "3s", "--brokers", k.Brokers,
+			)
 			for _, asked := range unanswered {
 				select {
 				case <-asked:
@@ -149,23 +156,23 @@ func TestMemberEndsWhileItsJoinIsUnanswered(t *testing.T) {
 
 func TestFailedLeaveHidesNoCause(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
-	k.silence(kmsg.JoinGroup)
-	k.try("", "consume", "t", "--group", "g", "--timeout", "3s", "--schema-registry", "ftp://localhost").
-		exits(cli.ExitUsage, "--schema-registry")
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
+	silence(k, kmsg.JoinGroup)
+	k.Try("", "consume", "t", "--group", "g", "--timeout", "3s", "--schema-registry", "ftp://localhost").
+		Exits(cli.ExitUsage, "--schema-registry")
 }
 
 func TestUnansweredChangeIsReported(t *testing.T) {
 	t.Parallel()
 	const unknown = "that change may be made or not"
-	k := newKafka(t)
-	k.silence(kmsg.CreateTopics, kmsg.ListGroups)
-	k.try("", "topic", "create", "t", "--timeout", "1s").exits(cli.ExitUnreachable, unknown)
-	if _, stderr, code := k.balsa("", "group", "list", "--timeout", "1s"); code == cli.ExitOK ||
+	k := clitest.NewKafka(t)
+	silence(k, kmsg.CreateTopics, kmsg.ListGroups)
+	k.Try("", "topic", "create", "t", "--timeout", "1s").Exits(cli.ExitUnreachable, unknown)
+	if _, stderr, code := k.Balsa("", "group", "list", "--timeout", "1s"); code == cli.ExitOK ||
 		strings.Contains(stderr, unknown) || strings.Contains(stderr, "context") {
 		t.Errorf("a command that only reads: exit code %d, %s", code, stderr)
 	}
-	_, stderr, _ := newKafka(t).balsa("", "topic", "create", "t", "--replicas", "9")
+	_, stderr, _ := clitest.NewKafka(t).Balsa("", "topic", "create", "t", "--replicas", "9")
 	if strings.Contains(stderr, unknown) {
 		t.Errorf("a refused change: %s", stderr)
 	}
@@ -173,11 +180,11 @@ func TestUnansweredChangeIsReported(t *testing.T) {
 
 func TestInterruptedStatusGivesNoVerdict(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t)
-	asked := k.silence(kmsg.DescribeLogDirs)
+	k := clitest.NewKafka(t)
+	asked := silence(k, kmsg.DescribeLogDirs)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	out, ended := background(ctx, "cluster", "status", "--timeout", "1h", "--brokers", k.brokers)
+	out, ended := clitest.Background(ctx, "cluster", "status", "--timeout", "1h", "--brokers", k.Brokers)
 	<-asked
 	interrupt()
 	if code := <-ended; code != cli.ExitInterrupted {

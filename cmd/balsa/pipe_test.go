@@ -11,10 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 // intoReader runs a command whose reader takes one line of two bytes, and ends when a second has begun.
-func (k *kafka) intoReader(kind string, args ...string) {
+func intoReader(k *clitest.Kafka, kind string, args ...string) {
 	k.Helper()
 	r, w, err := os.Pipe()
 	if kind == "socket" {
@@ -34,32 +35,32 @@ func (k *kafka) intoReader(kind string, args ...string) {
 		_, _ = io.ReadFull(r, make([]byte, 3))
 		r.Close()
 	}()
-	if stderr, code := k.with(k.Context(), cli.Streams{Out: w}, args...); code != cli.ExitReaderGone {
+	if stderr, code := k.With(k.Context(), cli.Streams{Out: w}, args...); code != cli.ExitReaderGone {
 		k.Errorf("%s: exit code %d: %s", kind, code, stderr)
 	}
 }
 
 func TestOnlyWhatAReaderHasTakenIsFinished(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
+	k := clitest.NewBalsa(t)
 	kinds := []string{"pipe"}
 	if runtime.GOOS == "linux" {
 		kinds = append(kinds, "socket")
 	}
 	for _, kind := range kinds {
-		k.must("", "topic", "create", kind, "-p", "1")
-		k.must("a\nb\nc\n", "produce", kind)
-		k.intoReader(kind, "consume", kind, "--group", kind, "--exit")
-		if rest := k.must("", "consume", kind, "--group", kind, "--exit"); rest != "b\nc\n" {
+		k.Must("", "topic", "create", kind, "-p", "1")
+		k.Must("a\nb\nc\n", "produce", kind)
+		intoReader(k, kind, "consume", kind, "--group", kind, "--exit")
+		if rest := k.Must("", "consume", kind, "--group", kind, "--exit"); rest != "b\nc\n" {
 			t.Errorf("%s: the group then reads %q", kind, rest)
 		}
 
 		jobs := kind + "-jobs"
-		k.must("", "queue", "create", jobs, "-p", "1")
-		k.must("", "queue", "send", jobs, "a", "b", "c")
+		k.Must("", "queue", "create", jobs, "-p", "1")
+		k.Must("", "queue", "send", jobs, "a", "b", "c")
 		receive := []string{"queue", "receive", jobs, "--ack", "--max", "9", "--wait", "5s", "--format"}
-		k.intoReader(kind, append(receive, `%v\n`)...)
-		if rest := k.must("", append(receive, `%v%d `)...); rest != "b1 c1 " {
+		intoReader(k, kind, append(receive, `%v\n`)...)
+		if rest := k.Must("", append(receive, `%v%d `)...); rest != "b1 c1 " {
 			t.Errorf("%s: the queue then delivers %q", kind, rest)
 		}
 	}
@@ -67,9 +68,9 @@ func TestOnlyWhatAReaderHasTakenIsFinished(t *testing.T) {
 
 func TestConsumeLeavesOutAbortedRecords(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "topic", "create", "t", "-p", "1")
-	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(k.brokers, ",")...), kgo.TransactionalID("x"))
+	k := clitest.NewBalsa(t)
+	k.Must("", "topic", "create", "t", "-p", "1")
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(k.Brokers, ",")...), kgo.TransactionalID("x"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +91,7 @@ func TestConsumeLeavesOutAbortedRecords(t *testing.T) {
 		"": "committed\n", "--committed": "committed\n",
 		"--uncommitted": "aborted\n", "--isolation-level=read_uncommitted": "aborted\n",
 	} {
-		if got := k.must("", strings.Fields("consume t --max 1 "+flag)...); got != want {
+		if got := k.Must("", strings.Fields("consume t --max 1 "+flag)...); got != want {
 			t.Errorf("%q: got %q", flag, got)
 		}
 	}
@@ -98,11 +99,11 @@ func TestConsumeLeavesOutAbortedRecords(t *testing.T) {
 
 func TestExportReplacesOnlyAnExport(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("a\n", "produce", "t")
-	k.try("", "topic", "export", "t", writeFile(t, "archive.key", "AGE-SECRET-KEY-1\n")).
-		exits(cli.ExitUsage, "is no export of a topic")
-	file := writeFile(t, "t.jsonl.zst", "")
-	k.must("", "topic", "export", "t", file)
-	k.must("", "topic", "export", "t", file)
+	k := clitest.NewBalsa(t)
+	k.Must("a\n", "produce", "t")
+	k.Try("", "topic", "export", "t", clitest.WriteFile(t, "archive.key", "AGE-SECRET-KEY-1\n")).
+		Exits(cli.ExitUsage, "is no export of a topic")
+	file := clitest.WriteFile(t, "t.jsonl.zst", "")
+	k.Must("", "topic", "export", "t", file)
+	k.Must("", "topic", "export", "t", file)
 }

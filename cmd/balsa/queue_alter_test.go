@@ -6,34 +6,35 @@ import (
 	"strings"
 	"testing"
 
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol/queue"
 )
 
 func TestAlterChangesOnlyWhatIsNamed(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.says("", "queue create jobs --no-dead-letters --ordered --ttl 1h -g jobs -g audit", "created")
-	k.says("", "queue alter jobs", "name a setting")
-	k.says("", "queue alter jobs --fair --plan", "would change fair from false to true")
-	k.says("", "queue alter jobs --fair --overflow never", "queue.overflow", "!changed")
-	k.says("", "queue alter jobs --fair --ttl soon", "--ttl", "!changed")
-	k.says("", "queue alter jobs --fair --max-messages 5",
+	k := clitest.NewBalsa(t)
+	k.Says("", "queue create jobs --no-dead-letters --ordered --ttl 1h -g jobs -g audit", "created")
+	k.Says("", "queue alter jobs", "name a setting")
+	k.Says("", "queue alter jobs --fair --plan", "would change fair from false to true")
+	k.Says("", "queue alter jobs --fair --overflow never", "queue.overflow", "!changed")
+	k.Says("", "queue alter jobs --fair --ttl soon", "--ttl", "!changed")
+	k.Says("", "queue alter jobs --fair --max-messages 5",
 		"changed fair from false to true", "changed max-messages from unlimited to 5", "!ordered", "!ttl")
-	k.says("", "queue alter jobs --fair --ordered --ttl 60m --dead-letters none", "has these settings already")
-	k.says("", "queue alter jobs -g audit --no-ordered --ttl none --max-messages=",
+	k.Says("", "queue alter jobs --fair --ordered --ttl 60m --dead-letters none", "has these settings already")
+	k.Says("", "queue alter jobs -g audit --no-ordered --ttl none --max-messages=",
 		"ordered of group audit from true to false", "ttl from 1 hour to unlimited", "from 5 to unlimited")
 }
 
 func TestAlterHasAFlagForEachSetting(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "queue", "create", "jobs")
+	k := clitest.NewBalsa(t)
+	k.Must("", "queue", "create", "jobs")
 	var setup queue.Setup
-	if err := json.Unmarshal([]byte(k.must("", "queue", "describe", "jobs", "-o", "json")), &setup); err != nil {
+	if err := json.Unmarshal([]byte(k.Must("", "queue", "describe", "jobs", "-o", "json")), &setup); err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range slices.Concat(setup.Settings, setup.Groups[0].Settings) {
-		if out := k.must("", "queue", "alter", "jobs", "--"+s.Name+"="+s.Value); !strings.Contains(out, "already") {
+		if out := k.Must("", "queue", "alter", "jobs", "--"+s.Name+"="+s.Value); !strings.Contains(out, "already") {
 			t.Errorf("--%s=%s: %s", s.Name, s.Value, out)
 		}
 	}
@@ -41,62 +42,62 @@ func TestAlterHasAFlagForEachSetting(t *testing.T) {
 
 func TestFullQueueIsShown(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.says("", "queue create jobs -p 1 --max-messages 2 --overflow reject-publish", "created")
-	k.says("", "queue send jobs a b c", "sent 2 messages", "queue is full")
-	k.says("", "queue stats jobs", "the queue is full, and refuses")
-	k.says("", "doctor", "jobs: the queue is full")
-	k.says("", "queue alter jobs --max-messages 3", "changed")
-	k.says("", "queue stats jobs", "!full")
-	k.says("", "doctor", "!queue is full")
+	k := clitest.NewBalsa(t)
+	k.Says("", "queue create jobs -p 1 --max-messages 2 --overflow reject-publish", "created")
+	k.Says("", "queue send jobs a b c", "sent 2 messages", "queue is full")
+	k.Says("", "queue stats jobs", "the queue is full, and refuses")
+	k.Says("", "doctor", "jobs: the queue is full")
+	k.Says("", "queue alter jobs --max-messages 3", "changed")
+	k.Says("", "queue stats jobs", "!full")
+	k.Says("", "doctor", "!queue is full")
 }
 
 func TestPromoteAndCancelRunning(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "queue", "create", "jobs", "-p", "1")
-	k.says("", "queue send jobs --delay 300d --key ada reminder", "sent 1")
-	k.says("", "queue promote --queue jobs --key ada", "promoted 1 message")
-	receipt := k.must("", "queue", "receive", "jobs", "--format", "%r")
-	k.says("", "queue cancel jobs/0@0", "not cancelled")
-	k.says("", "queue cancel jobs/0@0 --running", "cancelled 1 message")
-	k.says("", "queue nack "+receipt, "given back")
-	k.says("", "queue peek jobs", "!reminder")
+	k := clitest.NewBalsa(t)
+	k.Must("", "queue", "create", "jobs", "-p", "1")
+	k.Says("", "queue send jobs --delay 300d --key ada reminder", "sent 1")
+	k.Says("", "queue promote --queue jobs --key ada", "promoted 1 message")
+	receipt := k.Must("", "queue", "receive", "jobs", "--format", "%r")
+	k.Says("", "queue cancel jobs/0@0", "not cancelled")
+	k.Says("", "queue cancel jobs/0@0 --running", "cancelled 1 message")
+	k.Says("", "queue nack "+receipt, "given back")
+	k.Says("", "queue peek jobs", "!reminder")
 }
 
 func TestRedriveReachesOnlyItsGroup(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.says("", "queue create fan -p 1 --unique -g a -g b -g c", "created")
-	k.says("", "queue send fan --deduplication-id 1 order", "sent 1")
-	k.says("", "queue receive fan -g c --ack", "order")
-	k.reject("fan", "a", 1)
-	k.reject("fan", "b", 2)
-	k.says("", "queue redrive fan", "moved 2", "!duplicate")
-	k.says("", "queue peek fan -g c", "!order")
-	k.reject("fan", "a", 1)
-	k.reject("fan", "b", 2)
+	k := clitest.NewBalsa(t)
+	k.Says("", "queue create fan -p 1 --unique -g a -g b -g c", "created")
+	k.Says("", "queue send fan --deduplication-id 1 order", "sent 1")
+	k.Says("", "queue receive fan -g c --ack", "order")
+	reject(k, "fan", "a", 1)
+	reject(k, "fan", "b", 2)
+	k.Says("", "queue redrive fan", "moved 2", "!duplicate")
+	k.Says("", "queue peek fan -g c", "!order")
+	reject(k, "fan", "a", 1)
+	reject(k, "fan", "b", 2)
 
 	// A later job with the same id stands in for the dead letter.
-	k.says("", "queue send fan --deduplication-id 1 again", "sent 1")
-	k.says("", "queue receive fan -g c --ack --max 9", "again", "!order")
-	k.says("", "queue receive fan -g b --ack --max 9", "again", "!order")
-	k.says("", "queue redrive fan --group a", "1 duplicate deleted")
-	k.says("", "queue receive fan -g a --ack --max 9", "again", "!order")
+	k.Says("", "queue send fan --deduplication-id 1 again", "sent 1")
+	k.Says("", "queue receive fan -g c --ack --max 9", "again", "!order")
+	k.Says("", "queue receive fan -g b --ack --max 9", "again", "!order")
+	k.Says("", "queue redrive fan --group a", "1 duplicate deleted")
+	k.Says("", "queue receive fan -g a --ack --max 9", "again", "!order")
 
-	k.says("", "group delete b -y", "deleted")
-	k.says("", "queue send fan -H balsa.recipient=fan/b lost", "does not read this queue")
-	k.says("", "queue redrive fan", "moved 0", "without --all-groups")
-	k.says("", "queue redrive fan --all-groups", "moved 1")
-	k.says("", "queue receive fan -g c --ack", "order")
+	k.Says("", "group delete b -y", "deleted")
+	k.Says("", "queue send fan -H balsa.recipient=fan/b lost", "does not read this queue")
+	k.Says("", "queue redrive fan", "moved 0", "without --all-groups")
+	k.Says("", "queue redrive fan --all-groups", "moved 1")
+	k.Says("", "queue receive fan -g c --ack", "order")
 }
 
 func TestWorkerWaitsAfterALongJob(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "queue", "create", "jobs", "-p", "1")
-	k.must("", "queue", "send", "jobs", "job")
-	_, stderr, _ := k.balsa("", "queue", "receive", "jobs", "--max", "2", "--wait", "4s", "--nack-delay", "500ms",
+	k := clitest.NewBalsa(t)
+	k.Must("", "queue", "create", "jobs", "-p", "1")
+	k.Must("", "queue", "send", "jobs", "job")
+	_, stderr, _ := k.Balsa("", "queue", "receive", "jobs", "--max", "2", "--wait", "4s", "--nack-delay", "500ms",
 		"--exec", `[ "$MESSAGE_DELIVERIES" = 2 ] || { sleep 4.1; false; }`)
 	if !strings.Contains(stderr, "handled 2 messages, 1 failed") {
 		t.Error(stderr)
@@ -105,11 +106,11 @@ func TestWorkerWaitsAfterALongJob(t *testing.T) {
 
 func TestRefusedMessageIsRedrivenOnceForAllGroups(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.says("", "queue create fan -p 1 -g a -g b --max-messages 1 --overflow reject-publish-dlx", "created")
-	k.says("", "queue send fan first second", "sent 1")
-	k.says("", "queue alter fan --max-messages none", "changed")
-	k.says("", "queue redrive fan", "moved 1 ")
-	k.says("", "queue peek fan -g a", "second")
-	k.says("", "queue peek fan -g b", "second")
+	k := clitest.NewBalsa(t)
+	k.Says("", "queue create fan -p 1 -g a -g b --max-messages 1 --overflow reject-publish-dlx", "created")
+	k.Says("", "queue send fan first second", "sent 1")
+	k.Says("", "queue alter fan --max-messages none", "changed")
+	k.Says("", "queue redrive fan", "moved 1 ")
+	k.Says("", "queue peek fan -g a", "second")
+	k.Says("", "queue peek fan -g b", "second")
 }

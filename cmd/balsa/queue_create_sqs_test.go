@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/broker"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol/queue"
 	"balsa/server/config"
 	"balsa/server/sqs"
@@ -15,8 +16,8 @@ import (
 
 func TestFlagSQSMakesTheQueueOfCreateQueue(t *testing.T) {
 	t.Parallel()
-	address, brokers := freeAddress(t), freeAddress(t)
-	k := newBalsa(t, broker.Settings(func(c *config.Config) { c.SQSListen, c.Listen = address, brokers }))
+	address, brokers := clitest.FreeAddress(t), clitest.FreeAddress(t)
+	k := clitest.NewBalsa(t, broker.Settings(func(c *config.Config) { c.SQSListen, c.Listen = address, brokers }))
 	client := sqsclient.New(address)
 	defer client.Close()
 	kafka, err := kgo.NewClient(kgo.SeedBrokers(brokers))
@@ -33,7 +34,7 @@ func TestFlagSQSMakesTheQueueOfCreateQueue(t *testing.T) {
 		return s
 	}
 	const redrive = `{"deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:failed", "maxReceiveCount": 3}`
-	k.must("", "queue", "create", "failed", "--sqs")
+	k.Must("", "queue", "create", "failed", "--sqs")
 	for name, test := range map[string]struct {
 		flags      []string
 		attributes map[string]string
@@ -45,7 +46,7 @@ func TestFlagSQSMakesTheQueueOfCreateQueue(t *testing.T) {
 			map[string]string{"MessageRetentionPeriod": "3600", "VisibilityTimeout": "60", "RedrivePolicy": redrive},
 		},
 	} {
-		k.must("", append([]string{"queue", "create", name, "--sqs"}, test.flags...)...)
+		k.Must("", append([]string{"queue", "create", name, "--sqs"}, test.flags...)...)
 		for _, name := range []string{name, "sqs-" + name} {
 			request := sqsclient.Fields{"QueueName": name, "Attributes": test.attributes}
 			if err := client.Call(t.Context(), "CreateQueue", request, new(any)); err != nil {

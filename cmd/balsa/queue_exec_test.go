@@ -8,44 +8,27 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"balsa/cmd/balsa/internal/clitest"
 )
-
-// TestMain runs this test binary as balsa if the environment says so, for tests that send signals.
-func TestMain(m *testing.M) {
-	if os.Getenv("TEST_BALSA_MAIN") != "" {
-		main()
-	}
-	os.Exit(withoutProfiles(m.Run))
-}
-
-// withoutProfiles runs the tests without the profiles of the person who runs them.
-func withoutProfiles(run func() int) int {
-	home, err := os.MkdirTemp("", "balsa-home")
-	if err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(home)
-	for _, variable := range []string{"BALSA_BROKERS", "BALSA_PROFILE", "BALSA_USER", "BALSA_PASSWORD"} {
-		_ = os.Unsetenv(variable)
-	}
-	_ = os.Setenv("XDG_CONFIG_HOME", home)
-	return run()
-}
 
 // Ctrl-C reaches the whole process group of a worker. The first one must not end the running
 // commands.
 func TestQueueExecAtATerminal(t *testing.T) {
-	k := newQueues(t)
-	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
-	k.must("", "queue", "send", "jobs", "one")
+	k := clitest.NewQueues(t)
+	k.Must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
+	k.Must("", "queue", "send", "jobs", "one")
 	for _, test := range []struct {
 		interrupts int
 		end        string
 		code       int
 	}{{2, "handled 1 message, 1 failed", 1}, {1, "handled 1 message, 0 failed", 0}} {
 		finish := filepath.Join(t.TempDir(), "finish")
-		worker := exec.CommandContext(t.Context(), os.Args[0], "queue", "receive", "jobs", "--brokers", strings.Join(k.cluster.ListenAddrs(), ","),
-			"--exec", "echo started; until [ -e "+finish+" ]; do sleep 0.02; done")
+		worker := exec.CommandContext(
+			t.Context(), os.Args[0], "queue", "receive", "jobs", "--brokers",
+			strings.Join(k.Cluster.ListenAddrs(), ","), "--exec",
+			"echo started; until [ -e "+finish+" ]; do sleep 0.02; done",
+		)
 		worker.Env = append(os.Environ(), "TEST_BALSA_MAIN=1")
 		worker.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		pipe, err := worker.StdoutPipe()
@@ -82,13 +65,13 @@ func TestQueueExecAtATerminal(t *testing.T) {
 
 // The message of a killed worker is delivered again, so its command and the children of that must end.
 func TestQueueExecEndsWithItsWorker(t *testing.T) {
-	k := newQueues(t)
-	k.must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
-	k.must("", "queue", "send", "jobs", "one", strings.Repeat("x", 500_000))
+	k := clitest.NewQueues(t)
+	k.Must("", "queue", "create", "jobs", "-p", "1", "-r", "1")
+	k.Must("", "queue", "send", "jobs", "one", strings.Repeat("x", 500_000))
 	// The second command has the guard of the first. Its message is larger than a pipe, so the worker
 	// has had time to tell the guard when the command has read it.
 	worker := exec.CommandContext(t.Context(), os.Args[0], "queue", "receive", "jobs",
-		"--brokers", strings.Join(k.cluster.ListenAddrs(), ","),
+		"--brokers", strings.Join(k.Cluster.ListenAddrs(), ","),
 		"--exec", `[ "$(cat)" = one ] || { (echo started; sleep 20; echo survived) & wait; }`)
 	worker.Env = append(os.Environ(), "TEST_BALSA_MAIN=1")
 	worker.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

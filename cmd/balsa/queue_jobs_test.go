@@ -9,35 +9,40 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol/queue"
 )
 
 func TestQueueLimitAndCancel(t *testing.T) {
 	t.Parallel()
-	s := &transcript{kafka: newBalsa(t)}
-	s.run("", "queue", "create", "jobs", "-p", "1", "--fair", "--per-key", "5", "--rate", "100/m", "--unique")
-	s.run("", "queue", "create", "bad", "--rate", "100")
-	s.run("", "queue", "create", "bad", "--unique", "--window", "1m")
-	s.run("", "queue", "limit", "jobs", "--key", "a\nb", "--per-key", "0")
-	s.run("", "queue", "limit", "jobs", "--key", "acme", "--rate", "none")
-	s.run("", "queue", "limit", "jobs", "--key", "a\nb", "--reset")
-	s.run("", "queue", "limit", "jobs", "-o", "json")
-	s.run("", "queue", "limit", "jobs", "--key", "", "--per-key", "1")
-	s.run("", "queue", "limit", "jobs", "--key", "acme ", "--per-key", "0")
-	s.run("", "queue", "limit", "jobs", "--per-key", "many")
-	s.run("", "queue", "limit", "jobs", "--group", "nobody", "--per-key", "1")
-	s.run("", "queue", "limit", "jbos")
-	s.run("", "queue", "send", "jobs", "--ids", "one", "two", "three")
-	s.run("", "queue", "send", "jobs", "--delay", "365d", "four")
-	s.run("", "queue", "receive", "jobs", "--format", `%v\n`)
-	s.run("", "queue", "cancel", "jobs/0@3", "jobs/0@3")
-	s.run("jobs/0@0  one\njobs/0@1  two\njobs/0@3\n", "queue", "cancel", "-")
-	s.run("", "queue", "cancel", "jobs/0@2", "jobs/0@9", "-o", "json")
-	s.run("", "queue", "cancel", "17")
-	s.run("", "queue", "cancel", "5f0c1b1e-7a43-8c11-9d27-0b6f3c1e2a90")
-	s.run("", "queue", "cancel", "5f0c1b1e-7a43-8c11-9d27-0b6f3c1e2a90", "--queue", "jobs")
-	golden(t, "queue-jobs", s.text.String())
-	if _, stderr, _ := s.balsa("", "queue", "limit", "jobs", "--key", "\xff", "--per-key", "0"); !strings.Contains(stderr, "is not UTF-8") {
+	s := &clitest.Transcript{Kafka: clitest.NewBalsa(t)}
+	s.Run("", "queue", "create", "jobs", "-p", "1", "--fair", "--per-key", "5", "--rate", "100/m", "--unique")
+	s.Run("", "queue", "create", "bad", "--rate", "100")
+	s.Run("", "queue", "create", "bad", "--unique", "--window", "1m")
+	s.Run("", "queue", "limit", "jobs", "--key", "a\nb", "--per-key", "0")
+	s.Run("", "queue", "limit", "jobs", "--key", "acme", "--rate", "none")
+	s.Run("", "queue", "limit", "jobs", "--key", "a\nb", "--reset")
+	s.Run("", "queue", "limit", "jobs", "-o", "json")
+	s.Run("", "queue", "limit", "jobs", "--key", "", "--per-key", "1")
+	s.Run("", "queue", "limit", "jobs", "--key", "acme ", "--per-key", "0")
+	s.Run("", "queue", "limit", "jobs", "--per-key", "many")
+	s.Run("", "queue", "limit", "jobs", "--group", "nobody", "--per-key", "1")
+	s.Run("", "queue", "limit", "jbos")
+	s.Run("", "queue", "send", "jobs", "--ids", "one", "two", "three")
+	s.Run("", "queue", "send", "jobs", "--delay", "365d", "four")
+	s.Run("", "queue", "receive", "jobs", "--format", `%v\n`)
+	s.Run("", "queue", "cancel", "jobs/0@3", "jobs/0@3")
+	s.Run("jobs/0@0  one\njobs/0@1  two\njobs/0@3\n", "queue", "cancel", "-")
+	s.Run("", "queue", "cancel", "jobs/0@2", "jobs/0@9", "-o", "json")
+	s.Run("", "queue", "cancel", "17")
+	s.Run("", "queue", "cancel", "5f0c1b1e-7a43-8c11-9d27-0b6f3c1e2a90")
+	s.Run("", "queue", "cancel", "5f0c1b1e-7a43-8c11-9d27-0b6f3c1e2a90", "--queue", "jobs")
+	clitest.Golden(t, "queue-jobs", s.Text.String())
+	if _, stderr, _ := s.Balsa(
+		"", "queue", "limit", "jobs", "--key", "\xff", "--per-key", "0",
+	); !strings.Contains(
+		stderr, "is not UTF-8",
+	) {
 		t.Errorf("a binary key got %q", stderr)
 	}
 }
@@ -45,14 +50,16 @@ func TestQueueLimitAndCancel(t *testing.T) {
 // The id of a repeated message is that of its original, also in the middle of a batch.
 func TestIDsOfRepeatedMessages(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "queue", "create", "jobs", "-p", "1", "--unique", "--deduplicate", "content")
-	k.must("", "queue", "send", "jobs", "a", "b", "c")
-	if got, want := k.must("a\nb\n", "queue", "send", "jobs", "--ids", "c", "-"), "jobs/0@2  c\njobs/0@0  a\njobs/0@1  b\n"; got != want {
+	k := clitest.NewBalsa(t)
+	k.Must("", "queue", "create", "jobs", "-p", "1", "--unique", "--deduplicate", "content")
+	k.Must("", "queue", "send", "jobs", "a", "b", "c")
+	if got, want := k.Must(
+		"a\nb\n", "queue", "send", "jobs", "--ids", "c", "-",
+	), "jobs/0@2  c\njobs/0@0  a\njobs/0@1  b\n"; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	k.must(k.must("", "queue", "peek", "jobs", "--ids"), "queue", "cancel", "-")
-	if left := k.must("", "queue", "peek", "jobs"); left != "" {
+	k.Must(k.Must("", "queue", "peek", "jobs", "--ids"), "queue", "cancel", "-")
+	if left := k.Must("", "queue", "peek", "jobs"); left != "" {
 		t.Errorf("these were not cancelled:\n%s", left)
 	}
 }
@@ -60,17 +67,19 @@ func TestIDsOfRepeatedMessages(t *testing.T) {
 // A group does not keep the id of a message that its filter refuses, however far behind its workers are.
 func TestUniqueWithAFilter(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "queue", "create", "jobs", "-p", "1", "--unique")
-	k.must("", "queue", "create", "jobs", "--if-not-exists", "--group", "idle", "--pattern", "wanted")
+	k := clitest.NewBalsa(t)
+	k.Must("", "queue", "create", "jobs", "-p", "1", "--unique")
+	k.Must("", "queue", "create", "jobs", "--if-not-exists", "--group", "idle", "--pattern", "wanted")
 	send := func(key, value string) {
-		k.must("", "queue", "send", "jobs", "--key", key, "--deduplication-id", key, value)
+		k.Must("", "queue", "send", "jobs", "--key", key, "--deduplication-id", key, value)
 	}
 	for _, round := range []struct{ value, want string }{{"1", "wanted 1\nother 1\n"}, {"2", "other 2\n"}} {
 		send("wanted", round.value)
 		send("other", round.value)
 		send("other", "repeated")
-		if got := k.must("", "queue", "receive", "jobs", "--max", "9", "--ack", "--wait", "2s", "--format", `%k %v\n`); got != round.want {
+		if got := k.Must(
+			"", "queue", "receive", "jobs", "--max", "9", "--ack", "--wait", "2s", "--format", `%k %v\n`,
+		); got != round.want {
 			t.Errorf("got %q, want %q", got, round.want)
 		}
 	}
@@ -81,13 +90,15 @@ func TestManyMessagesAreDoneOutOfOrder(t *testing.T) {
 	t.Parallel()
 	const pairs = 10_005
 	d := openFrontEnds(t)
-	d.must("", "queue", "create", "jobs", "-p", "1", "--max-in-flight", "20000")
-	d.must("", "queue", "limit", "jobs", "--key", "paused", "--per-key", "0")
-	d.must(strings.Repeat("paused:waits\nfree:finished\n", pairs), "queue", "send", "jobs", "--key-separator", ":")
+	d.Must("", "queue", "create", "jobs", "-p", "1", "--max-in-flight", "20000")
+	d.Must("", "queue", "limit", "jobs", "--key", "paused", "--per-key", "0")
+	d.Must(strings.Repeat("paused:waits\nfree:finished\n", pairs), "queue", "send", "jobs", "--key-separator", ":")
 	for left := pairs; left > 0; {
-		left -= strings.Count(d.must("", "queue", "receive", "jobs", "--max", "10000", "--ack", "--format", `%v\n`), "\n")
+		left -= strings.Count(
+			d.Must("", "queue", "receive", "jobs", "--max", "10000", "--ack", "--format", `%v\n`), "\n",
+		)
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(d.brokers))
+	client, err := kgo.NewClient(kgo.SeedBrokers(d.Brokers))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +120,7 @@ func TestConsoleSetsLimitsAndCancels(t *testing.T) {
 	d.page("/queues/jobs/limit?key=acme", url.Values{"per-key": {"3"}, "rate": {"none"}})
 	d.page("/queues/jobs/limit?key=", url.Values{"per-key": {""}, "rate": {"9/s"}})
 	d.agree("the limits", "none 9/1s 3 9/1s", map[string][2]string{
-		"the command": {d.must("", "queue", "limit", "jobs"), `jobs +\S+ +(\S+) +(\S+)`},
+		"the command": {d.Must("", "queue", "limit", "jobs"), `jobs +\S+ +(\S+) +(\S+)`},
 		"the console": {d.page("/queues/jobs/limits", nil), `<td class="n">(\S+)</td>\s*<td class="n">(\S+)</td>`},
 	})
 	d.page("/queues/jobs/limit?key=acme", url.Values{"remove": {"on"}})
@@ -117,24 +128,24 @@ func TestConsoleSetsLimitsAndCancels(t *testing.T) {
 	d.page("/queues/jobs/send", url.Values{"value": {"urgent"}, "priority": {"high"}})
 	d.page("/queues/jobs/cancel?open=0-0", url.Values{})
 	d.agree("the rest", "high", map[string][2]string{
-		"peek": {d.must("", "queue", "peek", "jobs", "-o", "json"), `"value":"(far|high)`},
+		"peek": {d.Must("", "queue", "peek", "jobs", "-o", "json"), `"value":"(far|high)`},
 	})
-	d.agree("the exceptions", "", map[string][2]string{"the command": {d.must("", "queue", "limit", "jobs"), `(acme)`}})
+	d.agree("the exceptions", "", map[string][2]string{"the command": {d.Must("", "queue", "limit", "jobs"), `(acme)`}})
 }
 
 func TestFrontEndsSayWhyMessagesWait(t *testing.T) {
 	t.Parallel()
 	d := openFrontEnds(t)
-	d.must("", "queue", "create", "jobs", "-p", "1", "--per-key", "2")
-	d.must("", "queue", "limit", "jobs", "--key", "slow", "--rate", "1/1h")
-	d.must(strings.Repeat("x\n", 1202), "queue", "send", "jobs", "--key", "<b>\x1b")
-	d.must("x\nx\n", "queue", "send", "jobs", "--key", "slow", "--priority", "low")
-	d.must("", "queue", "receive", "jobs", "--max", "9", "--visibility", "1h")
-	_, stats, _ := d.balsa("", "queue", "stats")
+	d.Must("", "queue", "create", "jobs", "-p", "1", "--per-key", "2")
+	d.Must("", "queue", "limit", "jobs", "--key", "slow", "--rate", "1/1h")
+	d.Must(strings.Repeat("x\n", 1202), "queue", "send", "jobs", "--key", "<b>\x1b")
+	d.Must("x\nx\n", "queue", "send", "jobs", "--key", "slow", "--priority", "low")
+	d.Must("", "queue", "receive", "jobs", "--max", "9", "--visibility", "1h")
+	_, stats, _ := d.Balsa("", "queue", "stats")
 	const why = `key "<b>\x1b": 1,200 messages wait: the key has 2 of 2 in flight`
 	var nothing string
 	for tries := 0; tries < 30 && !strings.Contains(nothing, why); tries++ { // a busy machine leaves the note out
-		_, nothing, _ = d.balsa("", "queue", "receive", "jobs", "--wait", "0s")
+		_, nothing, _ = d.Balsa("", "queue", "receive", "jobs", "--wait", "0s")
 	}
 	pattern := "(" + regexp.QuoteMeta(why) + ")"
 	d.agree("the busy key", why, map[string][2]string{

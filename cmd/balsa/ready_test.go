@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 func TestReady(t *testing.T) {
@@ -21,15 +22,15 @@ func TestReady(t *testing.T) {
 			}))
 			defer admin.Close()
 			t.Setenv("BALSA_ADMIN_LISTEN", admin.Listener.Addr().String())
-			if out, errs, code := balsa(t, "", "ready"); code != cli.ExitOK || out != "ready\n" {
+			if out, errs, code := clitest.Balsa(t, "", "ready"); code != cli.ExitOK || out != "ready\n" {
 				t.Errorf("exit code %d, %s%s", code, out, errs)
 			}
 			status = http.StatusServiceUnavailable
-			try(t, "", "ready").exits(cli.ExitFailed, "the node is starting")
+			clitest.Try(t, "", "ready").Exits(cli.ExitFailed, "the node is starting")
 		})
 	}
-	try(t, "", "ready", "--admin-listen", "127.0.0.1:1").exits(cli.ExitUnreachable, "--admin-listen HOST:PORT")
-	try(t, "", "ready", "--admin-listen", "none").exits(cli.ExitUsage, "remove that setting")
+	clitest.Try(t, "", "ready", "--admin-listen", "127.0.0.1:1").Exits(cli.ExitUnreachable, "--admin-listen HOST:PORT")
+	clitest.Try(t, "", "ready", "--admin-listen", "none").Exits(cli.ExitUsage, "remove that setting")
 }
 
 func TestReadyCaughtUp(t *testing.T) {
@@ -39,12 +40,12 @@ func TestReadyCaughtUp(t *testing.T) {
 		}
 	}))
 	defer admin.Close()
-	try(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()).exits(cli.ExitFailed)
+	clitest.Try(t, "", "ready", "--caught-up", "--admin-listen", admin.Listener.Addr().String()).Exits(cli.ExitFailed)
 }
 
 func TestReadyFindsThePortInTheFile(t *testing.T) {
 	admin := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer admin.Close()
-	t.Setenv("BALSA_CONFIG", writeFile(t, "balsa.yaml", "admin-listen: "+admin.Listener.Addr().String()))
-	try(t, "", "ready").exits(cli.ExitOK)
+	t.Setenv("BALSA_CONFIG", clitest.WriteFile(t, "balsa.yaml", "admin-listen: "+admin.Listener.Addr().String()))
+	clitest.Try(t, "", "ready").Exits(cli.ExitOK)
 }

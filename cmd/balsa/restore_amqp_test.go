@@ -9,6 +9,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol/amqp"
 	"balsa/server/config"
 	"balsa/test/harness/amqpclient"
@@ -19,7 +20,7 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 	b := &backedUp{archive: t.TempDir()}
 	cluster := broker.Start(t, broker.AMQP(), broker.Topic("ticks", 1),
 		broker.Settings(func(c *config.Config) { c.ArchiveLocation, c.Backup = b.archive, true }))
-	b.kafka = &kafka{T: t, brokers: cluster.Addresses()[0]}
+	b.Kafka = &clitest.Kafka{T: t, Brokers: cluster.Addresses()[0]}
 	connect := func(c *broker.Cluster, vhost string) *amqpclient.Conn {
 		return amqpclient.Connect(t, amqpclient.Options{
 			Address: strings.TrimPrefix(c.AMQP(), "amqp://"), VHost: vhost, User: "guest", Password: "guest",
@@ -30,8 +31,8 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 	}
 	restore := func(code cli.ExitCode, args []string, want ...string) string {
 		t.Helper()
-		stdout, stderr, got := b.balsa("", append([]string{"restore", "--running", "--from", b.archive}, args...)...)
-		return expect(t, stdout, stderr, got, code, want...)
+		stdout, stderr, got := b.Balsa("", append([]string{"restore", "--running", "--from", b.archive}, args...)...)
+		return clitest.Expect(t, stdout, stderr, got, code, want...)
 	}
 	root, shop := connect(cluster, "/"), connect(cluster, "shop")
 	check := func(c *amqpclient.Conn, q *amqp.QueueDeclare, want ...string) {
@@ -42,7 +43,7 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 	}
 	publish := func(c *amqpclient.Conn, exchange, key, body string) {
 		t.Helper()
-		succeed(t, c.Publish(amqpclient.Message{Exchange: exchange, Key: key, Body: body}))
+		clitest.Succeed(t, c.Publish(amqpclient.Message{Exchange: exchange, Key: key, Body: body}))
 	}
 
 	mail := declare("mail: out", "x-message-ttl", int32(3600_000))
@@ -61,8 +62,10 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 	b.awaitBackup()
 
 	dir := t.TempDir()
-	stdout, stderr, code := balsa(t, "", "restore", "--from", b.archive, "--topics", mail.Queue, "--data-dir", dir+"/1")
-	expect(t, stdout, stderr, code, cli.ExitOK)
+	stdout, stderr, code := clitest.Balsa(
+		t, "", "restore", "--from", b.archive, "--topics", mail.Queue, "--data-dir", dir+"/1",
+	)
+	clitest.Expect(t, stdout, stderr, code, cli.ExitOK)
 	check(connect(broker.Start(t, broker.AMQP(), broker.Dir(dir)), "/"), mail, "old")
 
 	for _, q := range []string{mail.Queue, "journal", "taken"} {
@@ -76,12 +79,12 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 
 	said := restore(cli.ExitOK, []string{"--topics", "mail: out,journal"}, "restored 2 bindings", "restored 1 binding",
 		"restored exchange 'passing'", "has the type fanout now")
-	b.follow(said, "exchange bind")
+	follow(b, said, "exchange bind")
 	for exchange, key := range map[string]string{"lasting": "k", "passing": "any", "changing": ""} {
 		publish(root, exchange, key, "new")
 	}
 	check(root, mail, "old", "new", "new", "new")
-	if said := b.must("", "queue", "describe", mail.Queue); !strings.Contains(said, "max-length=8") {
+	if said := b.Must("", "queue", "describe", mail.Queue); !strings.Contains(said, "max-length=8") {
 		t.Errorf("the queue does not follow the present policy:\n%s", said)
 	}
 	root.Do(journal)
@@ -93,7 +96,7 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 	said = b.restore("--vhost shop --topics urgent --rename copy", cli.ExitOK, "it is a copy")
 	b.restore("--vhost shop --topics urgent", cli.ExitOK)
 	publish(shop, "amq.direct", "u", "new")
-	b.follow(said, "exchange bind")
+	follow(b, said, "exchange bind")
 	publish(shop, "amq.direct", "u", "both")
 	check(shop, urgent, "old", "new", "both")
 	check(shop, declare("copy", "x-max-priority", int32(5)), "old", "both")
@@ -101,7 +104,7 @@ func TestRestoreOfAMQPQueues(t *testing.T) {
 
 	// The program has declared its queue anew.
 	said = b.restore("--topics taken", cli.ExitFailed, "exists")
-	b.follow(said, "queue delete", "--yes")
+	follow(b, said, "queue delete", "--yes")
 	b.restore("--topics taken", cli.ExitOK)
 	check(root, taken, "old")
 }

@@ -9,6 +9,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 // mixed returns the node with an archive that has one folder of an earlier copy, and the rest of a
@@ -28,20 +29,20 @@ var wholeAt = regexp.MustCompile(`whole with (--at \S+)`)
 func TestACopyOfALiveArchiveNamesATimeThatRestores(t *testing.T) {
 	b := newBackedUp(t)
 	b.do("topic create orders", "queue create jobs", "queue send jobs early")
-	b.must("early\n", "produce", "orders")
+	b.Must("early\n", "produce", "orders")
 	b.awaitBackup()
 	b.awaitBackup()
 	earlier := b.copyArchive()
 	b.fillTiered()
 	b.do("queue send jobs late", "backup snapshot")
-	b.must("late\n", "produce", "orders")
+	b.Must("late\n", "produce", "orders")
 	b.awaitBackup()
 	b.awaitBackup()
 	later := b.copyArchive()
 	for _, folder := range []string{"backup", "segments", "leases"} {
 		t.Run(folder+" first", func(t *testing.T) {
 			c, dir, at := mixed(earlier, later, folder), filepath.Join(t.TempDir(), "1"), ""
-			c.kafka = &kafka{T: t}
+			c.Kafka = &clitest.Kafka{T: t}
 			if folder != "leases" { // a reader takes the rounds that no lease names yet
 				verified := wholeAt.FindStringSubmatch(c.offline("backup verify", cli.ExitFailed, "whole with --at"))
 				at = verified[1]
@@ -50,7 +51,7 @@ func TestACopyOfALiveArchiveNamesATimeThatRestores(t *testing.T) {
 			}
 			c.offline("backup verify "+at, cli.ExitOK, "a restore needs about")
 			c.offline("restore --data-dir "+dir+" "+at, cli.ExitOK)
-			restored := &backedUp{kafka: newBalsa(t, broker.Dir(filepath.Dir(dir)))}
+			restored := &backedUp{Kafka: clitest.NewBalsa(t, broker.Dir(filepath.Dir(dir)))}
 			for _, command := range []string{"consume orders --max 1", "queue receive jobs --max 1 --wait 1m"} {
 				if got := restored.do(command); !strings.Contains(got, "early") {
 					t.Errorf("%s: %q", command, got)

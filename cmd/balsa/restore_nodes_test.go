@@ -15,6 +15,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/server"
 	"balsa/server/archive/backup"
 	"balsa/server/archive/lease"
@@ -27,7 +28,7 @@ import (
 // newNodes are the nodes 4 to 6 of a restored cluster. The old cluster lacks these ids, so the restore
 // spreads the replicas over all of them.
 type newNodes struct {
-	*kafka
+	*clitest.Kafka
 	old     *backedUp
 	archive string // empty: none
 	dir     string
@@ -39,8 +40,8 @@ func (b *backedUp) newNodes() *newNodes {
 	if err != nil {
 		b.Fatal(err)
 	}
-	k := &kafka{T: b.T, brokers: fmt.Sprint("127.0.0.1:", ports[0])}
-	return &newNodes{kafka: k, old: b, archive: b.TempDir(), dir: b.TempDir(), ports: ports}
+	k := &clitest.Kafka{T: b.T, Brokers: fmt.Sprint("127.0.0.1:", ports[0])}
+	return &newNodes{Kafka: k, old: b, archive: b.TempDir(), dir: b.TempDir(), ports: ports}
 }
 
 func (n *newNodes) dataDir(node int) string { return filepath.Join(n.dir, fmt.Sprint(node)) }
@@ -66,7 +67,7 @@ func (n *newNodes) server(node int, flags string) []string {
 // start runs a node until stop is called, or the test ends.
 func (n *newNodes) start(node int, flags string) (stop func()) {
 	ctx, cancel := context.WithCancel(n.Context())
-	output, ended := background(ctx, n.server(node, "--shutdown-grace 1s "+flags)...)
+	output, ended := clitest.Background(ctx, n.server(node, "--shutdown-grace 1s "+flags)...)
 	stop = sync.OnceFunc(func() {
 		if cancel(); <-ended != cli.ExitOK || n.Failed() {
 			n.Errorf("node %d:\n%s", node, output)
@@ -79,31 +80,24 @@ func (n *newNodes) start(node int, flags string) (stop func()) {
 // refused runs a node that must not start.
 func (n *newNodes) refused(node int, flags, want string) {
 	n.Helper()
-	stdout, stderr, code := balsa(n.T, "", n.server(node, flags)...)
-	expect(n.T, stdout, stderr, code, cli.ExitFailed, want)
+	stdout, stderr, code := clitest.Balsa(n.T, "", n.server(node, flags)...)
+	clitest.Expect(n.T, stdout, stderr, code, cli.ExitFailed, want)
 }
 
 // eventually repeats a command until it succeeds.
-func (k *kafka) eventually(command string) {
+func eventually(k *clitest.Kafka, command string) {
 	for poll := time.Tick(100 * time.Millisecond); ; <-poll {
-		if _, _, code := k.balsa("", strings.Fields(command)...); code == cli.ExitOK {
+		if _, _, code := k.Balsa("", strings.Fields(command)...); code == cli.ExitOK {
 			return
 		}
 	}
 }
 
-func (k *kafka) checkSorted(topic, want string) {
+func checkSorted(k *clitest.Kafka, topic, want string) {
 	k.Helper()
-	got := slices.Sorted(slices.Values(strings.Fields(k.must("", "consume", "--exit", topic))))
+	got := slices.Sorted(slices.Values(strings.Fields(k.Must("", "consume", "--exit", topic))))
 	if strings.Join(got, " ") != want {
 		k.Errorf("%s has %q, want %q", topic, got, want)
-	}
-}
-
-func succeed(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -118,14 +112,14 @@ func take(t *testing.T, said, pattern string) string {
 }
 
 // follow runs the command in an output that begins with some words, as a shell would.
-func (k *kafka) follow(said, beginning string, more ...string) string {
+func follow(k *clitest.Kafka, said, beginning string, more ...string) string {
 	k.Helper()
 	line := take(k.T, said, "`balsa ("+beginning+"[^`]*)`")
 	var args []string
 	for _, word := range regexp.MustCompile(`(?:'[^']*'|\S)+`).FindAllString(line, -1) {
 		args = append(args, strings.ReplaceAll(word, "'", ""))
 	}
-	return k.must("", append(args, more...)...)
+	return k.Must("", append(args, more...)...)
 }
 
 var clusterAndTime = regexp.MustCompile(`of cluster (\S+) .* (as of \S+)`)
@@ -134,13 +128,13 @@ func TestRestoreOfALateNode(t *testing.T) {
 	b := newBackedUp(t)
 	b.do("topic create t -p 3", "topic create gone -p 3", "queue create jobs --no-dead-letters", "queue send jobs job")
 	for partition, value := range []string{"a", "b", "c"} {
-		b.must(value+"\n", "produce", "t", "--partition", fmt.Sprint(partition))
+		b.Must(value+"\n", "produce", "t", "--partition", fmt.Sprint(partition))
 	}
 	b.awaitBackup()
 	n := b.newNodes()
 	said := n.restore(5, "", cli.ExitOK)
 	same := clusterAndTime.FindStringSubmatch(said)[1:]
-	b.must("later\n", "produce", "t")
+	b.Must("later\n", "produce", "t")
 	b.awaitBackup()
 	n.restore(4, "--if-needed", cli.ExitOK, same...)
 	n.restore(4, "--if-needed", cli.ExitOK, "has the data of a node")
@@ -151,34 +145,34 @@ func TestRestoreOfALateNode(t *testing.T) {
 
 	n.start(4, "--backup")
 	stop := n.start(5, "--backup")
-	n.eventually("topic create fresh -r 2")
-	n.must("d\n", "produce", "fresh")
-	n.must("", "topic", "delete", "gone", "--yes")
+	eventually(n, "topic create fresh -r 2")
+	n.Must("d\n", "produce", "fresh")
+	n.Must("", "topic", "delete", "gone", "--yes")
 	for poll := time.Tick(100 * time.Millisecond); len(objects(t, n.archive, "started", "")) == 0; {
 		<-poll
 	}
 
 	// The late node starts by mistake, and its first restore is killed.
 	n.refused(6, "--archive=", "Only `balsa restore` brings back")
-	succeed(t, os.Mkdir(n.dataDir(6), 0o700))
-	succeed(t, os.WriteFile(filepath.Join(n.dataDir(6), "restore-unfinished"), nil, 0o600))
+	clitest.Succeed(t, os.Mkdir(n.dataDir(6), 0o700))
+	clitest.Succeed(t, os.WriteFile(filepath.Join(n.dataDir(6), "restore-unfinished"), nil, 0o600))
 	n.restore(6, "--data-dir "+t.TempDir(), cli.ExitOK, same...)
 	n.restore(6, "--if-needed", cli.ExitOK, same...)
 	n.start(6, "--backup")
-	n.must("", "cluster", "status", "--wait", "50s", "--nodes", "3")
-	n.checkSorted("t", "a b c")
-	n.checkSorted("fresh", "d")
+	n.Must("", "cluster", "status", "--wait", "50s", "--nodes", "3")
+	checkSorted(n, "t", "a b c")
+	checkSorted(n, "fresh", "d")
 	for _, topic := range []string{"t", "jobs"} {
-		n.follow(strings.ReplaceAll(said, "NAME", topic), "topic reassign")
+		follow(n, strings.ReplaceAll(said, "NAME", topic), "topic reassign")
 	}
-	n.says("", "queue describe jobs", "3 replicas", "waiting 1")
+	n.Says("", "queue describe jobs", "3 replicas", "waiting 1")
 
 	// Node 5 has run, so no other restore of it may run. A copy of the archive knows that too.
 	stop()
 	n.refused(5, twin, "node 5 has already run")
 	moved := t.TempDir()
-	try(t, "", "archive", "copy", "--from", n.archive, "--to", moved)
-	succeed(t, os.Remove(filepath.Join(n.archive, "leases/restore-node-5"))) // its lease tells
+	clitest.Try(t, "", "archive", "copy", "--from", n.archive, "--to", moved)
+	clitest.Succeed(t, os.Remove(filepath.Join(n.archive, "leases/restore-node-5"))) // its lease tells
 	n.refused(5, twin, "node 5 has already run")
 	for _, archive := range []string{n.archive, moved} {
 		flags := "--archive " + archive + " --data-dir " + t.TempDir()
@@ -209,7 +203,7 @@ func TestRestoreOfNodesWithoutServers(t *testing.T) {
 	b.awaitBackup()
 	open := func(location string) *store.Opened {
 		s, err := store.Open(store.Config{Location: location})
-		succeed(t, err)
+		clitest.Succeed(t, err)
 		return s
 	}
 
@@ -225,10 +219,10 @@ func TestRestoreOfNodesWithoutServers(t *testing.T) {
 	}
 
 	// Without the backup, a late node joins only if the others can rebuild it.
-	n.old = &backedUp{b.kafka, t.TempDir()}
+	n.old = &backedUp{b.Kafka, t.TempDir()}
 	for _, node := range []int32{4, 5} {
 		n.restore(6, "--if-needed", cli.ExitFailed, "no backup")
-		succeed(t, lease.MarkFirstStart(t.Context(), open(n.archive), node, "token"))
+		clitest.Succeed(t, lease.MarkFirstStart(t.Context(), open(n.archive), node, "token"))
 	}
 	n.restore(6, "--if-needed", cli.ExitOK, "the other nodes have all records")
 
@@ -249,7 +243,7 @@ func TestRestoreOfNodesWithoutServers(t *testing.T) {
 	n.restore(4, again+" --archive "+t.TempDir(), cli.ExitOK, "has the data of a node")
 
 	// An archive without an origin, as release 0.4 has made it, tells only that some node has run.
-	succeed(t, os.Remove(filepath.Join(n.archive, "leases/restore.json")))
-	succeed(t, lease.MarkStarted(t.Context(), open(n.archive)))
+	clitest.Succeed(t, os.Remove(filepath.Join(n.archive, "leases/restore.json")))
+	clitest.Succeed(t, lease.MarkStarted(t.Context(), open(n.archive)))
 	n.restore(6, "--if-needed --data-dir "+t.TempDir(), cli.ExitOK, "node 6 has run")
 }

@@ -18,6 +18,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/server/config"
 )
 
@@ -31,17 +32,17 @@ type subject struct {
 func (s subject) add(name, value string) {
 	s.Helper()
 	s.do(s.kind + " create " + name + map[string]string{"queue": " --no-dead-letters"}[s.kind])
-	s.produce(&kgo.Record{Topic: name, Value: []byte(value), Timestamp: time.Now()})
+	s.Produce(&kgo.Record{Topic: name, Value: []byte(value), Timestamp: time.Now()})
 }
 
 // has checks the records that a consumer or a worker gets.
-func (s subject) has(k *kafka, name, want string) {
+func (s subject) has(k *clitest.Kafka, name, want string) {
 	s.Helper()
 	args := []string{"consume", name, "--exit"}
 	if s.kind == "queue" {
 		args = []string{"queue", "receive", name, "--wait", "30s", "--ack", "--format", "%v"}
 	}
-	if got := strings.TrimSpace(k.must("", args...)); got != want {
+	if got := strings.TrimSpace(k.Must("", args...)); got != want {
 		s.Errorf("%s has %q, want %q", name, got, want)
 	}
 }
@@ -78,7 +79,7 @@ func remediesOfANode() []remedy {
 			place := take(s.T, said, `such as (\S+),`)
 			_, dir := s.node("--archive "+place+" "+take(s.T, said, `with (--from \S+)`), cli.ExitOK)
 			settings := broker.Settings(func(c *config.Config) { c.ArchiveLocation = place })
-			s.has(newBalsa(s.T, broker.Dir(dir), settings), s.name, "a")
+			s.has(clitest.NewBalsa(s.T, broker.Dir(dir), settings), s.name, "a")
 		}), only: "queue"}, // both would take the same place
 		{name: "used directory", steps: steps(func(s subject) {
 			_, dir := s.node("", cli.ExitOK)
@@ -86,7 +87,7 @@ func remediesOfANode() []remedy {
 			s.remove()
 			flags := strings.Replace(take(s.T, said, `use (--running --topics NAME)`), "NAME", s.name, 1)
 			s.restore(flags, cli.ExitOK)
-			s.has(s.kafka, s.name, "a")
+			s.has(s.Kafka, s.name, "a")
 		})},
 		{name: "time of the first node", steps: steps(func(s subject) {
 			peers, archive := "--peers 1@a:1,2@b:1 ", "--archive "+s.TempDir()
@@ -94,24 +95,24 @@ func remediesOfANode() []remedy {
 			shared, _ := s.node(peers+archive, cli.ExitOK)
 			s.awaitBackup()
 			said, _ := s.node(peers+"--node-id 2 "+take(s.T, first, `other nodes with (--at \S+):`), cli.ExitOK)
-			expect(s.T, said, "", 0, 0, take(s.T, first, `(of cluster \S+)`))
+			clitest.Expect(s.T, said, "", 0, 0, take(s.T, first, `(of cluster \S+)`))
 			said, _ = s.node(peers+archive+" --node-id 2 --at 2100-01-01", cli.ExitFailed)
 			said, _ = s.node(peers+archive+" --node-id 2 "+take(s.T, said, `(--at \S+)\. `), cli.ExitOK)
-			expect(s.T, said, "", 0, 0, take(s.T, shared, `(of cluster \S+)`))
+			clitest.Expect(s.T, said, "", 0, 0, take(s.T, shared, `(of cluster \S+)`))
 		})},
 		{name: "namesake of a node", steps: steps(subject.remove, subject.recreate, func(s subject) {
 			said, _ := s.node("", cli.ExitOK)
 			_, dir := s.node(take(s.T, said, `(--at \S+) takes it`), cli.ExitOK)
-			s.has(newBalsa(s.T, broker.Dir(dir)), s.name, "a")
+			s.has(clitest.NewBalsa(s.T, broker.Dir(dir)), s.name, "a")
 		})},
 		{name: "other cluster", steps: steps(func(s subject) {
-			other := &backedUp{newBalsa(s.T), s.archive}
+			other := &backedUp{clitest.NewBalsa(s.T), s.archive}
 			said := other.restore("--topics "+s.name, cli.ExitFailed, "without --running", "workers finish")
 			_, dir := s.node("", cli.ExitOK)
-			holder := newBalsa(s.T, broker.Dir(dir))
+			holder := clitest.NewBalsa(s.T, broker.Dir(dir))
 			if s.kind == "topic" {
-				other.must(holder.follow(said, "topic export", s.name), "topic", "import", "-")
-				holder = other.kafka
+				other.Must(follow(holder, said, "topic export", s.name), "topic", "import", "-")
+				holder = other.Kafka
 			}
 			s.has(holder, s.name, "a")
 		})},
@@ -123,40 +124,40 @@ func remediesOfATopic() []remedy {
 		{name: "exists", steps: steps(subject.remove, subject.recreate, func(s subject) {
 			said := s.running("", cli.ExitFailed)
 			s.running(take(s.T, said, `(--rename) NAME`)+" beside-"+s.name, cli.ExitOK)
-			s.has(s.kafka, "beside-"+s.name, "a")
-			s.follow(said, s.kind+" delete", "--yes")
+			s.has(s.Kafka, "beside-"+s.name, "a")
+			follow(s, said, s.kind+" delete", "--yes")
 			s.awaitBackup()
 			s.running(take(s.T, s.running("", cli.ExitFailed), `(?s).*(--at \S+) takes`), cli.ExitOK)
-			s.has(s.kafka, s.name, "a")
+			s.has(s.Kafka, s.name, "a")
 		})},
 		{name: "offsets", only: "topic", steps: steps(subject.remove, func(s subject) {
 			said := s.running("", cli.ExitOK)
-			s.follow(said, "group reset-offsets", "readers", "--topic", s.name, "--to-earliest", "--execute")
-			s.says("", "group describe readers", s.name)
+			follow(s, said, "group reset-offsets", "readers", "--topic", s.name, "--to-earliest", "--execute")
+			s.Says("", "group describe readers", s.name)
 		})},
 		{name: "schedule and subscription", only: "queue", steps: steps(func(s subject) {
 			s.do("topic create events", "queue subscribe --to events "+s.name)
-			s.must("", "schedule", "create", "nightly", "--queue", s.name, "--cron", "0 0 29 2 *", "report")
+			s.Must("", "schedule", "create", "nightly", "--queue", s.name, "--cron", "0 0 29 2 *", "report")
 		}, func(s subject) {
 			said := s.running("--rename twin", cli.ExitOK)
-			s.follow(said, "schedule resume")
-			s.follow(said, "queue subscribe")
-			s.says("", "schedule list --queue twin", "nightly", "!paused")
-			s.has(s.kafka, "twin", "a")
-			s.must("event\n", "produce", "events")
-			s.has(s.kafka, "twin", "event")
+			follow(s, said, "schedule resume")
+			follow(s, said, "queue subscribe")
+			s.Says("", "schedule list --queue twin", "nightly", "!paused")
+			s.has(s.Kafka, "twin", "a")
+			s.Must("event\n", "produce", "events")
+			s.has(s.Kafka, "twin", "event")
 		})},
 		{name: "interrupted", only: "queue", steps: steps(func(s subject) {
 			s.do("queue create --if-not-exists --no-dead-letters --group audit " + s.name)
 		}, subject.remove, func(s subject) {
 			ctx, interrupt := context.WithCancel(s.Context())
-			output, ended := background(ctx, "restore", "--running", "--from", s.archive, "--topics", s.name,
-				"--brokers", s.brokers)
-			s.eventually("topic describe " + s.name)
+			output, ended := clitest.Background(ctx, "restore", "--running", "--from", s.archive, "--topics", s.name,
+				"--brokers", s.Brokers)
+			eventually(s, "topic describe "+s.name)
 			interrupt()
 			if <-ended; strings.Contains(output.String(), "is not subscribed") { // or it was faster
-				s.follow(output.String(), "queue create --if-not-exists --group audit")
-				s.says("", "queue describe "+s.name, "group audit")
+				follow(s, output.String(), "queue create --if-not-exists --group audit")
+				s.Says("", "queue describe "+s.name, "group audit")
 			}
 		})},
 		{name: "dead letters", only: "queue", steps: steps(func(s subject) {
@@ -169,7 +170,7 @@ func remediesOfATopic() []remedy {
 			s.restore("--topics "+letters, cli.ExitOK)
 			receipt := s.do("queue receive --wait 30s --format %r " + s.name)
 			s.do("queue nack --reject " + receipt)
-			s.has(s.kafka, letters, "a")
+			s.has(s.Kafka, letters, "a")
 		})},
 	}
 }
@@ -183,7 +184,7 @@ func (b *backedUp) each(wg *sync.WaitGroup, name, only string, run func(subject)
 		name := strings.ReplaceAll(name, " ", "-") + "-" + kind
 		wg.Go(func() {
 			b.Run(name, func(t *testing.T) {
-				run(subject{&backedUp{&kafka{T: t, brokers: b.brokers}, b.archive}, kind, name})
+				run(subject{&backedUp{&clitest.Kafka{T: t, Brokers: b.Brokers}, b.archive}, kind, name})
 			})
 		})
 	}
@@ -218,7 +219,7 @@ func TestRemediesForExpiredRecords(t *testing.T) {
 			create := map[string]string{"topic": "-c retention.ms=", "queue": "--no-dead-letters --ttl "}
 			s.do(fmt.Sprint(s.kind, " create ", s.name, " ", create[s.kind], left))
 			expiry = time.Now().Add(left)
-			s.produce(&kgo.Record{Topic: s.name, Value: []byte("a"), Timestamp: time.Now()})
+			s.Produce(&kgo.Record{Topic: s.name, Value: []byte("a"), Timestamp: time.Now()})
 			at = "--at " + s.awaitBackup().To.Format(time.RFC3339Nano)
 			s.remove()
 		}
@@ -228,10 +229,10 @@ func TestRemediesForExpiredRecords(t *testing.T) {
 		said, _ := s.node(at, cli.ExitFailed)
 		_, dir := s.node(at+" "+take(s.T, said, `with (--keep-expired \S+)`), cli.ExitOK)
 		settings := broker.Settings(func(c *config.Config) { c.RetentionCheck = time.Millisecond })
-		s.has(newBalsa(s.T, broker.Dir(dir), settings), s.name, "a")
+		s.has(clitest.NewBalsa(s.T, broker.Dir(dir), settings), s.name, "a")
 
 		s.running(take(s.T, s.running("", cli.ExitFailed), `with (--keep-expired \S+)`), cli.ExitOK)
-		s.has(s.kafka, s.name, "a")
+		s.has(s.Kafka, s.name, "a")
 	})
 }
 
@@ -245,13 +246,13 @@ func TestRemediesForLosses(t *testing.T) {
 	b.awaitBackup() // the snapshots
 	earlier := b.awaitBackup().To.Format(time.RFC3339Nano)
 	for _, value := range []string{"lost-record", "later"} {
-		b.must(value+"\n", "produce", "stream", "-z", "none")
-		b.must(value+"\n", "produce", "jobs", "-z", "none")
+		b.Must(value+"\n", "produce", "stream", "-z", "none")
+		b.Must(value+"\n", "produce", "jobs", "-z", "none")
 		b.awaitBackup()
 	}
 	damaged := b.copyArchive()
 	for _, path := range objects(t, damaged.archive, "", "lost-record") {
-		succeed(t, os.Remove(path))
+		clitest.Succeed(t, os.Remove(path))
 	}
 	for _, s := range subjects {
 		s.backedUp = damaged
@@ -260,21 +261,21 @@ func TestRemediesForLosses(t *testing.T) {
 		for _, said := range []string{said, verified} {
 			for _, flags := range []string{take(t, said, `(--at)\b`) + " " + earlier, take(t, said, `(--partial)`)} {
 				_, dir := s.node(flags, cli.ExitOK)
-				s.has(newBalsa(t, broker.Dir(dir)), s.name, "a")
+				s.has(clitest.NewBalsa(t, broker.Dir(dir)), s.name, "a")
 			}
 		}
 	}
 
 	// The running cluster mends its own archive.
 	for _, path := range objects(t, b.archive, "", "lost-record") {
-		succeed(t, os.Remove(path))
+		clitest.Succeed(t, os.Remove(path))
 	}
-	b.follow(damaged.offline("backup verify", cli.ExitFailed), "backup snapshot")
+	follow(b, damaged.offline("backup verify", cli.ExitFailed), "backup snapshot")
 	b.awaitBackup()
 	_, dir := subjects[0].node("--topics jobs", cli.ExitOK)
-	restored := newBalsa(t, broker.Dir(dir))
-	restored.checkSorted("stream", "a later lost-record")
-	restored.says("", "queue describe jobs", "waiting 3")
+	restored := clitest.NewBalsa(t, broker.Dir(dir))
+	checkSorted(restored, "stream", "a later lost-record")
+	restored.Says("", "queue describe jobs", "waiting 3")
 
 	// A copy refuses the archive of another cluster, and takes an empty place.
 	other := t.TempDir()
@@ -291,8 +292,8 @@ func TestRemediesForKeys(t *testing.T) {
 	}
 	b.awaitBackup()
 	identity, err := age.GenerateHybridIdentity()
-	key, encrypted := filepath.Join(t.TempDir(), "key"), &backedUp{b.kafka, t.TempDir()}
-	succeed(t, errors.Join(err, os.WriteFile(key, []byte(identity.String()), 0o600)))
+	key, encrypted := filepath.Join(t.TempDir(), "key"), &backedUp{b.Kafka, t.TempDir()}
+	clitest.Succeed(t, errors.Join(err, os.WriteFile(key, []byte(identity.String()), 0o600)))
 	copyTo := "archive copy --to " + encrypted.archive
 	b.offline(copyTo+" --to-key-file "+key, cli.ExitOK)
 	b.offline(copyTo, cli.ExitFailed, "name that key")
@@ -301,6 +302,6 @@ func TestRemediesForKeys(t *testing.T) {
 		s.backedUp = encrypted
 		said, _ := s.node("", cli.ExitFailed)
 		_, dir := s.node("--"+take(t, said, `set (archive-key-file) to the key`)+" "+key, cli.ExitOK)
-		s.has(newBalsa(t, broker.Dir(dir)), s.name, "a")
+		s.has(clitest.NewBalsa(t, broker.Dir(dir)), s.name, "a")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/log/vfs"
 	"balsa/server"
 	"balsa/server/archive/backup"
@@ -22,7 +23,7 @@ func TestVerifyNamesTheSpaceThatARestoreChecks(t *testing.T) {
 	b := stopped(t, func(c *config.Config) { c.Backup = true }, func(b *backedUp) {
 		b.do("topic create orders")
 		for range 6 {
-			b.produce(&kgo.Record{Topic: "orders", Value: noise(512 << 10), Timestamp: time.Now()})
+			b.Produce(&kgo.Record{Topic: "orders", Value: clitest.Noise(512 << 10), Timestamp: time.Now()})
 		}
 		b.awaitBackup()
 	})
@@ -31,7 +32,7 @@ func TestVerifyNamesTheSpaceThatARestoreChecks(t *testing.T) {
 			Node int64 `json:"node_bytes"`
 		} `json:"restore_space"`
 	}
-	decode(t, b.offline("backup verify -o json", cli.ExitOK), &said)
+	clitest.Decode(t, b.offline("backup verify -o json", cli.ExitOK), &said)
 	if said.Space.Node <= small || said.Space.Node > large {
 		t.Errorf("verify says %+v for 3 MiB of records", said)
 	}

@@ -16,12 +16,13 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/server/config"
 )
 
 // backedUp is a node with a backup in a folder.
 type backedUp struct {
-	*kafka
+	*clitest.Kafka
 	archive string
 }
 
@@ -30,7 +31,7 @@ func newBackedUp(t *testing.T, opts ...broker.Option) *backedUp {
 	t.Parallel()
 	b := &backedUp{archive: t.TempDir()}
 	settings := broker.Settings(func(c *config.Config) { c.ArchiveLocation, c.Backup = b.archive, true })
-	b.kafka = newBalsa(t, append([]broker.Option{settings, broker.Topic("ticks", 1)}, opts...)...)
+	b.Kafka = clitest.NewBalsa(t, append([]broker.Option{settings, broker.Topic("ticks", 1)}, opts...)...)
 	return b
 }
 
@@ -38,7 +39,7 @@ func newBackedUp(t *testing.T, opts ...broker.Option) *backedUp {
 func (b *backedUp) do(commands ...string) (stdout string) {
 	b.Helper()
 	for _, command := range commands {
-		stdout = b.must("", strings.Fields(command)...)
+		stdout = b.Must("", strings.Fields(command)...)
 	}
 	return stdout
 }
@@ -54,41 +55,29 @@ func (b *backedUp) awaitBackup() (l backupListing) {
 	// The snapshots of a round are taken a second before it, so a new topic may have to wait for the next.
 	from := time.Now().Add(time.Second)
 	for poll := time.Tick(500 * time.Millisecond); !l.To.After(from); <-poll {
-		b.must("tick\n", "produce", "ticks")
-		if stdout, _, code := balsa(b.T, "", "backup", "list", "--from", b.archive, "-o", "json"); code == cli.ExitOK {
-			decode(b.T, stdout, &l)
+		b.Must("tick\n", "produce", "ticks")
+		if stdout, _, code := clitest.Balsa(
+			b.T, "", "backup", "list", "--from", b.archive, "-o", "json",
+		); code == cli.ExitOK {
+			clitest.Decode(b.T, stdout, &l)
 		}
 	}
 	return l
 }
 
-// expect checks the result of a command, and returns all its output.
-func expect(t *testing.T, stdout, stderr string, code, wantCode cli.ExitCode, want ...string) string {
-	t.Helper()
-	for _, text := range want {
-		if !strings.Contains(stdout+stderr, text) {
-			t.Errorf("the output lacks %q:\n%s%s", text, stdout, stderr)
-		}
-	}
-	if code != wantCode {
-		t.Fatalf("exit code %d, want %d:\n%s%s", code, wantCode, stdout, stderr)
-	}
-	return stdout + stderr
-}
-
 // restore runs `balsa restore --running`.
 func (b *backedUp) restore(flags string, wantCode cli.ExitCode, want ...string) string {
 	b.Helper()
-	stdout, stderr, code := b.balsa("", append([]string{"restore", "--running", "--from", b.archive},
+	stdout, stderr, code := b.Balsa("", append([]string{"restore", "--running", "--from", b.archive},
 		strings.Fields(flags)...)...)
-	return expect(b.T, stdout, stderr, code, wantCode, want...)
+	return clitest.Expect(b.T, stdout, stderr, code, wantCode, want...)
 }
 
 // offline runs a command that needs only the archive.
 func (b *backedUp) offline(args string, wantCode cli.ExitCode, want ...string) string {
 	b.Helper()
-	stdout, stderr, code := balsa(b.T, "", append(strings.Fields(args), "--from", b.archive)...)
-	return expect(b.T, stdout, stderr, code, wantCode, want...)
+	stdout, stderr, code := clitest.Balsa(b.T, "", append(strings.Fields(args), "--from", b.archive)...)
+	return clitest.Expect(b.T, stdout, stderr, code, wantCode, want...)
 }
 
 func (b *backedUp) checkRecords(topic, want string) {
@@ -116,7 +105,7 @@ func (b *backedUp) copyArchive() *backedUp {
 	for {
 		dir := b.TempDir()
 		if err := os.CopyFS(dir, os.DirFS(b.archive)); err == nil {
-			return &backedUp{b.kafka, dir}
+			return &backedUp{b.Kafka, dir}
 		} else if !os.IsNotExist(err) { // an upload has ended
 			b.Fatal(err)
 		}
@@ -125,10 +114,10 @@ func (b *backedUp) copyArchive() *backedUp {
 
 func TestRestoreChoosesAmongNamesakes(t *testing.T) {
 	b := newBackedUp(t)
-	b.must("a\nb\n", "produce", "orders")
+	b.Must("a\nb\n", "produce", "orders")
 	b.awaitBackup()
 	b.do("topic delete orders --yes")
-	b.must("late\n", "produce", "orders")
+	b.Must("late\n", "produce", "orders")
 	listed := b.awaitBackup().Topics
 	b.restore("--topics orders --rename one", cli.ExitOK, "taking the one deleted",
 		"takes the one that exists now, with 1 record")
@@ -152,7 +141,7 @@ func TestRestoreNamesLosses(t *testing.T) {
 	b.do("topic create orders")
 	for _, value := range []string{"early", "middle", "late"} {
 		b.awaitBackup()
-		b.must(value+"\n", "produce", "orders", "-z", "none")
+		b.Must(value+"\n", "produce", "orders", "-z", "none")
 	}
 	b.awaitBackup()
 	b.do("topic delete orders --yes")
@@ -178,7 +167,7 @@ func TestRestoreNamesLosses(t *testing.T) {
 func TestRestoreQueue(t *testing.T) {
 	b := newBackedUp(t)
 	receive := func(queue, group string) string {
-		stdout, stderr, code := b.balsa("", "queue", "receive", queue, "--group", group, "--max", "9", "--wait", "1s",
+		stdout, stderr, code := b.Balsa("", "queue", "receive", queue, "--group", group, "--max", "9", "--wait", "1s",
 			"--format", "%v ")
 		if code != cli.ExitOK && code != cli.ExitNothing {
 			t.Fatal(stderr)
@@ -191,7 +180,7 @@ func TestRestoreQueue(t *testing.T) {
 		"queue send pay --key k -H region=eu --delay 1h open", "queue send pay --key done -H region=us done",
 		"queue receive pay --ack", "queue send pay --key x -H region=eu first", "queue send pay --key x -H region=us "+
 			"second")
-	b.must("", "schedule", "create", "nightly", "--queue", "pay", "--cron", "0 0 29 2 *", "report")
+	b.Must("", "schedule", "create", "nightly", "--queue", "pay", "--cron", "0 0 29 2 *", "report")
 	b.awaitBackup()
 
 	b.restore("--topics pay --rename copy", cli.ExitOK, "groups of copy with their rules: copy, europe, paused",
@@ -234,8 +223,8 @@ func TestRestoreRefusesWhatRetentionWouldDelete(t *testing.T) {
 	b := newBackedUp(t, broker.Settings(func(c *config.Config) { c.RetentionCheck = time.Hour }))
 	b.do("topic create old -c retention.ms=1d", "queue create jobs",
 		"topic create large -p 1 -c retention.bytes=1 -c segment.bytes=1048576")
-	b.produce(&kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old", Timestamp: time.Now()})
-	b.must(strings.Repeat(strings.Repeat("x", 500_000)+"\n", 3), "produce", "large", "--compression", "none")
+	b.Produce(&kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old"}, &kgo.Record{Topic: "old", Timestamp: time.Now()})
+	b.Must(strings.Repeat(strings.Repeat("x", 500_000)+"\n", 3), "produce", "large", "--compression", "none")
 	b.awaitBackup()
 	const old = "2 records of old (retention of 1 day)"
 	b.restore("--topics old --rename one", cli.ExitFailed, old, "--keep-expired old ")
@@ -257,7 +246,7 @@ func TestRestoreKeepsTieredRecordsInTheArchive(t *testing.T) {
 	}))
 	b.do("topic create t -c segment.bytes=1MiB")
 	for range 4 {
-		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
+		b.Produce(&kgo.Record{Topic: "t", Value: clitest.Noise(600 << 10), Timestamp: time.Now()})
 	}
 	restore := func(archive string, flags string, code cli.ExitCode, want ...string) string {
 		t.Helper()
@@ -286,7 +275,7 @@ func TestRestoreNamesTieredRecordsThatNoSnapshotHas(t *testing.T) {
 	b := newBackedUp(t, broker.Settings(func(c *config.Config) { c.ArchiveAfter = time.Hour }))
 	b.do("topic create t")
 	for range 8 {
-		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
+		b.Produce(&kgo.Record{Topic: "t", Value: clitest.Noise(600 << 10), Timestamp: time.Now()})
 	}
 	b.awaitBackup()
 	b.offline("restore --data-dir "+t.TempDir(), cli.ExitOK,

@@ -7,16 +7,17 @@ import (
 	"testing"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol/queue"
 )
 
 func TestScheduleCommands(t *testing.T) {
 	t.Parallel()
-	s := &transcript{kafka: newBalsa(t)}
-	run := func(line string, more ...string) { s.run("", append(strings.Fields(line), more...)...) }
-	s.must("", "queue", "create", "reports")
-	s.must("", "queue", "create", "mail")
-	s.must("", "topic", "create", "stream")
+	s := &clitest.Transcript{Kafka: clitest.NewBalsa(t)}
+	run := func(line string, more ...string) { s.Run("", append(strings.Fields(line), more...)...) }
+	s.Must("", "queue", "create", "reports")
+	s.Must("", "queue", "create", "mail")
+	s.Must("", "topic", "create", "stream")
 	run("schedule list")
 	run("schedule create leap --queue reports --timezone Europe/Berlin build -k acme -H from=test --priority high --cron", "0 3 29 2 *")
 	run("schedule create leap --queue reports --cron @daily")
@@ -43,29 +44,37 @@ func TestScheduleCommands(t *testing.T) {
 	run("schedule resume leap")
 	run("queue delete reports --yes")
 	run("schedule delete leap --queue reports --if-exists")
-	s.must("", "schedule", "create", "rare", "--queue", "mail", "--cron", "@daily", "--paused")
+	s.Must("", "schedule", "create", "rare", "--queue", "mail", "--cron", "@daily", "--paused")
 	run("queue delete mail --yes")
-	s.must("", "queue", "create", "reports")
+	s.Must("", "queue", "create", "reports")
 	run("schedule list -o json")
-	s.must("", "queue", "create", "once", "--unique")
+	s.Must("", "queue", "create", "once", "--unique")
 	run("schedule create report --queue once --cron", "0 9 ? * 2 *")
 	run("schedule create report --queue once --timezone Asia/Tokyo -H a=b --paused old --cron", "0 9 ? * 2")
 	run("schedule create report --queue once --cron @daily --skip-overlap --replace -")
-	s.run("two\nlines\n", strings.Fields("schedule create report --queue once --cron @daily --skip-overlap --replace -")...)
-	if list := s.must("", "schedule", "list"); !regexp.MustCompile(`@daily \(skips overlap\) +UTC +20`).MatchString(list) {
+	s.Run(
+		"two\nlines\n",
+		strings.Fields("schedule create report --queue once --cron @daily --skip-overlap --replace -")...)
+	if list := s.Must(
+		"", "schedule", "list",
+	); !regexp.MustCompile(
+		`@daily \(skips overlap\) +UTC +20`,
+	).MatchString(
+		list,
+	) {
 		t.Error(list)
 	}
 	run("schedule run report")
 	run("queue receive once --wait 1s --exec", `cat; echo " of $MESSAGE_SCHEDULE@$MESSAGE_TICK\""`)
 	varying := regexp.MustCompile(`\(\w+day, in [^)]+\)|@20[^"]+|20[\d-]+T[^"]+|"timestamp":\d+`)
-	golden(t, "schedule", varying.ReplaceAllString(s.text.String(), "..."))
+	clitest.Golden(t, "schedule", varying.ReplaceAllString(s.Text.String(), "..."))
 }
 
 func TestScheduleAlterKeepsTheOtherOptions(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "queue", "create", "reports")
-	k.says("", "schedule create s build --queue reports --cron @daily --timezone Asia/Tokyo -k acme -H a=1 -H b=2 "+
+	k := clitest.NewBalsa(t)
+	k.Must("", "queue", "create", "reports")
+	k.Says("", "schedule create s build --queue reports --cron @daily --timezone Asia/Tokyo -k acme -H a=1 -H b=2 "+
 		"--priority low --skip-overlap --paused", "created")
 	want := queue.Schedule{
 		Name: "s", Queue: "reports", Cron: "@daily", Timezone: "Asia/Tokyo", Key: "acme", Value: "build",
@@ -73,7 +82,7 @@ func TestScheduleAlterKeepsTheOtherOptions(t *testing.T) {
 	}
 	check := func(line string) {
 		t.Helper()
-		if got, err := k.queues().Schedule(t.Context(), "reports", "s"); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := queues(k).Schedule(t.Context(), "reports", "s"); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("after %s: got %+v, %v; want %+v", line, got, err, want)
 		}
 	}
@@ -91,13 +100,13 @@ func TestScheduleAlterKeepsTheOtherOptions(t *testing.T) {
 		{"--no-skip-overlap", func() { want.SkipOverlap = false }},
 		{"--skip-overlap", func() { want.SkipOverlap = true }},
 	} {
-		k.says("", "schedule alter s "+c.flags, "changed schedule s of queue reports, next tick: paused")
+		k.Says("", "schedule alter s "+c.flags, "changed schedule s of queue reports, next tick: paused")
 		c.change()
 		check(c.flags)
 	}
-	k.says("", "schedule alter s --cron @weekly", "kept schedule s")
+	k.Says("", "schedule alter s --cron @weekly", "kept schedule s")
 	for _, flags := range []string{"", "--cron x", "--cron=", "--timezone CEST", "--priority urgent", "-H a=1 -H a=2"} {
-		if _, stderr, code := k.balsa("", strings.Fields("schedule alter s "+flags)...); code != 2 {
+		if _, stderr, code := k.Balsa("", strings.Fields("schedule alter s "+flags)...); code != 2 {
 			t.Errorf("%q: exit code %d, %s", flags, code, stderr)
 		}
 		check(flags)

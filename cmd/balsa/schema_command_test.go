@@ -14,26 +14,8 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
-
-// ownRegistry is a node with the built-in registry.
-type ownRegistry struct {
-	*kafka
-
-	url string
-}
-
-func newRegistry(t *testing.T, opts ...broker.Option) ownRegistry {
-	c := broker.Start(t, append(opts, broker.Registry())...)
-	return ownRegistry{&kafka{T: t, brokers: c.Addresses()[0]}, c.Registry()}
-}
-
-// says runs a command whose arguments have no spaces, and checks its output.
-func (k ownRegistry) says(input, command string, wantCode cli.ExitCode, want ...string) string {
-	k.Helper()
-	stdout, stderr, code := k.balsa(input, strings.Fields(command)...)
-	return expect(k.T, stdout, stderr, code, wantCode, want...)
-}
 
 const (
 	avroAddress = `{"type":"record","name":"Address","fields":[{"name":"city","type":"string"}]}`
@@ -43,43 +25,43 @@ const (
 
 func TestSchemaCommands(t *testing.T) {
 	t.Parallel()
-	k := newRegistry(t)
+	k := clitest.NewRegistry(t)
 	const ok, failed = cli.ExitOK, cli.ExitFailed
-	k.says("", "schema list", ok, "no subjects")
-	k.says(avroAddress, "schema check address -", ok, "first version")
-	k.says(avroAddress, "schema register address -", ok, "registered version 1 of address, AVRO, id 1")
-	k.says(avroOrder, "schema register orders-value -", failed, "Address")
-	k.says(avroOrder, "schema register orders-value -"+useAddress, ok, "registered version 1")
-	k.says(avroOrder, "schema register orders-value -"+useAddress+"@1", ok, "kept version 1")
-	k.says("", "schema show --id 2", ok, `  "name": "Order",`, "Address is version 1 of address")
-	k.says("", "schema show orders-value 2", failed, "Version 2 not found")
+	k.Says("", "schema list", ok, "no subjects")
+	k.Says(avroAddress, "schema check address -", ok, "first version")
+	k.Says(avroAddress, "schema register address -", ok, "registered version 1 of address, AVRO, id 1")
+	k.Says(avroOrder, "schema register orders-value -", failed, "Address")
+	k.Says(avroOrder, "schema register orders-value -"+useAddress, ok, "registered version 1")
+	k.Says(avroOrder, "schema register orders-value -"+useAddress+"@1", ok, "kept version 1")
+	k.Says("", "schema show --id 2", ok, `  "name": "Order",`, "Address is version 1 of address")
+	k.Says("", "schema show orders-value 2", failed, "Version 2 not found")
 
-	k.says(`{"to":{"city":"Köln"}}`, "produce orders", ok)
-	k.says("", "consume orders -e", ok, `{"to":{"city":"Köln"}}`)
-	k.says("", "consume orders -e --schema-registry none", ok, "\x02\nKöln")
-	if said := k.says("text", "produce plain --quiet", ok); strings.Contains(said, "warning") {
+	k.Says(`{"to":{"city":"Köln"}}`, "produce orders", ok)
+	k.Says("", "consume orders -e", ok, `{"to":{"city":"Köln"}}`)
+	k.Says("", "consume orders -e --schema-registry none", ok, "\x02\nKöln")
+	if said := k.Says("text", "produce plain --quiet", ok); strings.Contains(said, "warning") {
 		t.Errorf("a topic without a schema: %s", said)
 	}
-	k.says("x", "produce __balsa_schemas", failed, "only the schema registry writes")
+	k.Says("x", "produce __balsa_schemas", failed, "only the schema registry writes")
 
 	other := strings.Replace(avroOrder, `"to"`, `"from"`, 1)
-	k.says(other, "schema check orders-value -"+useAddress, failed, "from: the writer lacks this field")
-	k.says("", "schema compatibility orders-value --set none", ok, "NONE")
-	k.says(other, "schema check orders-value -"+useAddress, ok, "compatible with")
-	k.says("", "schema delete address", failed, "version 1 of subject 'orders-value', refers to")
-	k.says("", "schema delete orders-value --permanent", failed, "is not deleted yet")
-	k.says("", "schema delete orders-value 1", ok, "the level NONE went with")
-	k.says("", "schema list --deleted", ok, "orders-value        1   2  AVRO           1  deleted")
-	k.says("", "consume orders -e", ok, "Köln\"}}")
-	k.says("", "schema delete orders-value --permanent -y", ok, "deleted subject orders-value for good")
-	k.says("", "consume orders -e", ok, "schema 2: not in the schema registry")
+	k.Says(other, "schema check orders-value -"+useAddress, failed, "from: the writer lacks this field")
+	k.Says("", "schema compatibility orders-value --set none", ok, "NONE")
+	k.Says(other, "schema check orders-value -"+useAddress, ok, "compatible with")
+	k.Says("", "schema delete address", failed, "version 1 of subject 'orders-value', refers to")
+	k.Says("", "schema delete orders-value --permanent", failed, "is not deleted yet")
+	k.Says("", "schema delete orders-value 1", ok, "the level NONE went with")
+	k.Says("", "schema list --deleted", ok, "orders-value        1   2  AVRO           1  deleted")
+	k.Says("", "consume orders -e", ok, "Köln\"}}")
+	k.Says("", "schema delete orders-value --permanent -y", ok, "deleted subject orders-value for good")
+	k.Says("", "consume orders -e", ok, "schema 2: not in the schema registry")
 
-	ownRegistry{kafka: newBalsa(t)}.says("", "schema list", failed, "--registry-listen")
+	clitest.OwnRegistry{Kafka: clitest.NewBalsa(t)}.Says("", "schema list", failed, "--registry-listen")
 }
 
 func TestSchemaFiles(t *testing.T) {
 	t.Parallel()
-	k := newRegistry(t)
+	k := clitest.NewRegistry(t)
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(`"int"`, ""), "\x00") + "\x00"
 	for name, c := range map[string]struct{ text, want string }{
 		"a.AVSC":  {utf16, "AVRO"},
@@ -91,14 +73,14 @@ func TestSchemaFiles(t *testing.T) {
 		if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		k.says("", "schema register "+name+"-value "+path, cli.ExitOK, c.want)
+		k.Says("", "schema register "+name+"-value "+path, cli.ExitOK, c.want)
 	}
-	k.says("{}", "produce d.proto", cli.ExitOK, "written as Paid, the schema's first message")
-	k.says("\"caf\xe9\"", "schema register e -", cli.ExitUsage, "UTF-8")
+	k.Says("{}", "produce d.proto", cli.ExitOK, "written as Paid, the schema's first message")
+	k.Says("\"caf\xe9\"", "schema register e -", cli.ExitUsage, "UTF-8")
 }
 
 // fill gives a registry references, soft deletions, a gap in its ids, and levels.
-func (k ownRegistry) fill() {
+func fill(k clitest.OwnRegistry) {
 	for _, step := range [][2]string{
 		{`"null"`, "register gap -"},
 		{"", "delete gap"},
@@ -113,25 +95,25 @@ func (k ownRegistry) fill() {
 		{"", "compatibility n --set forward"},
 		{"", "compatibility --set full"},
 	} {
-		k.says(step[0], "schema "+step[1], cli.ExitOK)
+		k.Says(step[0], "schema "+step[1], cli.ExitOK)
 	}
 }
 
-func (k ownRegistry) content() (all string) {
+func content(k clitest.OwnRegistry) (all string) {
 	for _, command := range []string{"list --deleted -o json", "list n --deleted", "compatibility n", "compatibility"} {
-		all += k.says("", "schema "+command, cli.ExitOK)
+		all += k.Says("", "schema "+command, cli.ExitOK)
 	}
 	return all
 }
 
 func TestImportRegistry(t *testing.T) {
 	t.Parallel()
-	source, target := newRegistry(t), newRegistry(t)
-	source.fill()
+	source, target := clitest.NewRegistry(t), clitest.NewRegistry(t)
+	fill(source)
 
 	// Each attempt gets one request further. None may store a part of the source.
 	var left atomic.Int64
-	to, _ := url.Parse(source.url)
+	to, _ := url.Parse(source.Url)
 	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if left.Add(-1) == -1 {
 			w.WriteHeader(http.StatusInternalServerError)
@@ -142,34 +124,34 @@ func TestImportRegistry(t *testing.T) {
 	t.Cleanup(failing.Close)
 	for _, requests := range []int64{0, 1, 5, 12} {
 		left.Store(requests)
-		target.says("", "import registry "+failing.URL, cli.ExitFailed, "nothing was changed")
+		target.Says("", "import registry "+failing.URL, cli.ExitFailed, "nothing was changed")
 	}
-	target.says("", "schema list --deleted", cli.ExitOK, "no subjects")
+	target.Says("", "schema list --deleted", cli.ExitOK, "no subjects")
 
-	run := "import registry " + source.url
-	target.says("", run, cli.ExitOK, "4 subjects: copied 5 versions", `from "BACKWARD" to "FULL"`)
-	source.says("", "schema delete orders-value", cli.ExitOK)
-	source.says(`"bytes"`, "schema register late -", cli.ExitOK)
-	target.says("", run, cli.ExitOK, "copied 2 versions, found 4 here already")
-	if got, want := target.content(), source.content(); got != want {
+	run := "import registry " + source.Url
+	target.Says("", run, cli.ExitOK, "4 subjects: copied 5 versions", `from "BACKWARD" to "FULL"`)
+	source.Says("", "schema delete orders-value", cli.ExitOK)
+	source.Says(`"bytes"`, "schema register late -", cli.ExitOK)
+	target.Says("", run, cli.ExitOK, "copied 2 versions, found 4 here already")
+	if got, want := content(target), content(source); got != want {
 		t.Errorf("the copy has\n%s\nwant\n%s", got, want)
 	}
-	target.says(`"string"`, "schema register late -", cli.ExitOK, "id 200001")
-	target.says("", run, cli.ExitOK, "version 2 of late: only balsa has it")
+	target.Says(`"string"`, "schema register late -", cli.ExitOK, "id 200001")
+	target.Says("", run, cli.ExitOK, "version 2 of late: only balsa has it")
 }
 
 func TestImportOfAWithheldVersion(t *testing.T) {
 	t.Parallel()
-	source, target := newRegistry(t), newRegistry(t)
-	source.says(`"int"`, "schema register n -", cli.ExitOK)
-	target.says("", "import registry "+source.url, cli.ExitOK)
-	to, _ := url.Parse(source.url)
+	source, target := clitest.NewRegistry(t), clitest.NewRegistry(t)
+	source.Says(`"int"`, "schema register n -", cli.ExitOK)
+	target.Says("", "import registry "+source.Url, cli.ExitOK)
+	to, _ := url.Parse(source.Url)
 	routes := http.NewServeMux()
 	routes.Handle("/", httputil.NewSingleHostReverseProxy(to))
 	routes.Handle("/subjects/n/versions/1", http.NotFoundHandler())
 	hiding := httptest.NewServer(routes)
 	t.Cleanup(hiding.Close)
-	stdout, stderr, code := target.balsa("", "import", "registry", hiding.URL)
+	stdout, stderr, code := target.Balsa("", "import", "registry", hiding.URL)
 	if code != cli.ExitFailed || !strings.Contains(stdout, "nor compared") || strings.Contains(stderr, "only balsa") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
@@ -177,37 +159,37 @@ func TestImportOfAWithheldVersion(t *testing.T) {
 
 func TestImportRegistryChangesNoSchema(t *testing.T) {
 	t.Parallel()
-	source, target := newRegistry(t), newRegistry(t)
-	source.fill()
-	target.says(strings.Replace(avroAddress, "string", "int", 1), "schema register zone -", cli.ExitOK)
-	target.says("", "import registry "+source.url, cli.ExitFailed, "copied 3 versions",
+	source, target := clitest.NewRegistry(t), clitest.NewRegistry(t)
+	fill(source)
+	target.Says(strings.Replace(avroAddress, "string", "int", 1), "schema register zone -", cli.ExitOK)
+	target.Says("", "import registry "+source.Url, cli.ExitFailed, "copied 3 versions",
 		"not imported: version 1 of zone: Version 1 of subject 'zone' has the id 1 here",
 		"not imported: version 1 of orders-value: It refers to version 1 of zone")
 }
 
 func TestRestoreSkipsSchemaIDs(t *testing.T) {
 	b := newBackedUp(t, broker.Registry())
-	old := ownRegistry{kafka: b.kafka}
-	old.says(`"int"`, "schema register n-value -", cli.ExitOK, "id 1")
+	old := clitest.OwnRegistry{Kafka: b.Kafka}
+	old.Says(`"int"`, "schema register n-value -", cli.ExitOK, "id 1")
 	at := b.awaitBackup().To
 	b.awaitBackup()
-	old.says(`"long"`, "schema register n-value -", cli.ExitOK, "id 2")
+	old.Says(`"long"`, "schema register n-value -", cli.ExitOK, "id 2")
 	b.awaitBackup()
 
 	dir := t.TempDir()
 	b.offline("restore --topics ticks --data-dir "+dir+"/1 --at "+at.Format("2006-01-02T15:04:05.000Z07:00"),
 		cli.ExitOK)
-	k := newRegistry(t, broker.Dir(dir))
-	k.says("", "schema show n-value", cli.ExitOK, "version 1 of n-value, AVRO, id 1")
-	if said := k.says(`"double"`, "schema register n-value -", cli.ExitOK); !regexp.MustCompile(`id [12]\d{7}\n`).
+	k := clitest.NewRegistry(t, broker.Dir(dir))
+	k.Says("", "schema show n-value", cli.ExitOK, "version 1 of n-value, AVRO, id 1")
+	if said := k.Says(`"double"`, "schema register n-value -", cli.ExitOK); !regexp.MustCompile(`id [12]\d{7}\n`).
 		MatchString(said) {
 		t.Errorf("after the restore: %s", said)
 	}
-	k.says("", "schema show --id 2", cli.ExitFailed, "Schema 2 not found")
-	k.says(`"lonk"`, "schema register n-value - --id 2", cli.ExitFailed, "Invalid AVRO schema")
+	k.Says("", "schema show --id 2", cli.ExitFailed, "Schema 2 not found")
+	k.Says(`"lonk"`, "schema register n-value - --id 2", cli.ExitFailed, "Invalid AVRO schema")
 	for range 2 {
-		k.says(`"long"`, "schema register n-value - --id 2", cli.ExitOK)
+		k.Says(`"long"`, "schema register n-value - --id 2", cli.ExitOK)
 	}
-	k.says("", "schema show --id 2", cli.ExitOK, `"long"`)
-	k.says("", "schema show n-value", cli.ExitOK, `"double"`)
+	k.Says("", "schema show --id 2", cli.ExitOK, `"long"`)
+	k.Says("", "schema show n-value", cli.ExitOK, `"double"`)
 }

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"encoding/pem"
-	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,51 +10,18 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/broker"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol/client/schemas/schemastest"
 	"balsa/server/config"
 )
 
-// securedRegistry starts a registry with TLS and a password, in which topic t has schemas.
-func securedRegistry(t *testing.T) (*schemastest.Registry, config.Schemas) {
-	t.Helper()
-	fake := new(schemastest.Registry)
-	fake.Add("t-key", sr.TypeAvro, `"int"`)
-	fake.Add("t-value", sr.TypeProtobuf, `syntax = "proto3"; message A { int32 a = 1; } message B { int32 b = 1; }`)
-	web := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if user, password, _ := r.BasicAuth(); user != "ada" || password != "s3cret" {
-			w.WriteHeader(http.StatusUnauthorized)
-			return
-		}
-		fake.ServeHTTP(w, r)
-	}))
-	t.Cleanup(web.Close)
-	file := func(content []byte) string {
-		path := filepath.Join(t.TempDir(), "file")
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
-	return fake, config.Schemas{
-		SchemaRegistry: web.URL, SchemaRegistryUser: "ada", SchemaRegistryPasswordFile: file([]byte("s3cret\n")),
-		SchemaRegistryCAFile: file(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw})),
-	}
-}
-
-func (k *kafka) saveRegistry(s config.Schemas) {
-	k.Setenv("XDG_CONFIG_HOME", k.TempDir())
-	k.must("", "profile", "save", "--schema-registry", s.SchemaRegistry, "--schema-registry-user", "ada",
-		"--schema-registry-password-file", s.SchemaRegistryPasswordFile,
-		"--schema-registry-ca-file", s.SchemaRegistryCAFile)
-}
-
 func TestSchemaRegistry(t *testing.T) {
-	fake, settings := securedRegistry(t)
-	k := newBalsa(t, broker.Topic("t", 1), broker.Topic("copy", 1))
-	k.saveRegistry(settings)
+	fake, settings := clitest.SecuredRegistry(t)
+	k := clitest.NewBalsa(t, broker.Topic("t", 1), broker.Topic("copy", 1))
+	k.SaveRegistry(settings)
 	check := func(input, command string, succeeds bool, want string) string {
 		t.Helper()
-		stdout, stderr, code := k.balsa(input, strings.Fields(command)...)
+		stdout, stderr, code := k.Balsa(input, strings.Fields(command)...)
 		all := stdout + stderr
 		if (code == 0) != succeeds || !strings.Contains(all, want) || strings.Contains(all, "s3cret") {
 			t.Errorf("%s: code %d, %q; want %q", command, code, all, want)
@@ -94,8 +58,8 @@ func TestSchemaRegistry(t *testing.T) {
 	check("{}", "produce t"+another+settings.SchemaRegistryCAFile, false, "401") // the profile's password stays
 
 	before, file := fake.Requests(), filepath.Join(t.TempDir(), "export")
-	k.must("", "topic", "export", "t", file)
-	k.must("", "topic", "import", file, "--to", "imported")
+	k.Must("", "topic", "export", "t", file)
+	k.Must("", "topic", "import", file, "--to", "imported")
 	check("", "consume imported -e --schema-registry none", true, stored+stored)
 	if fake.Requests() != before {
 		t.Error("export or import has asked the registry")
@@ -106,23 +70,26 @@ func TestSchemaRegistry(t *testing.T) {
 	check("", "consume t -e", true, "2 records were not decoded")
 	check("", "consume t -e -o json", true, `"value_error":"schema 2: the schema registry is unavailable`)
 	check("text", "produce t --schema-registry none", true, "1 record")
-	k.must("", "profile", "save", "--schema-registry", "none")
+	k.Must("", "profile", "save", "--schema-registry", "none")
 	check("text", "produce t", true, "1 record")
 }
 
 // This needs a node with a registry, so it is not a part of TestFrontEndsAgree.
 func TestFrontEndsAgreeOnSchemas(t *testing.T) {
-	_, settings := securedRegistry(t)
+	_, settings := clitest.SecuredRegistry(t)
 	free := httptest.NewServer(nil)
 	free.Close()
-	d := &frontEnds{admin: free.URL, kafka: newBalsa(t, broker.Topic("t", 1), broker.Settings(func(c *config.Config) {
-		c.AdminListen, c.Schemas = free.Listener.Addr().String(), settings
-	}))}
-	d.saveRegistry(settings)
-	d.must(`{"a": 1}`, "produce", "t")
+	d := &frontEnds{
+		admin: free.URL,
+		Kafka: clitest.NewBalsa(t, broker.Topic("t", 1), broker.Settings(func(c *config.Config) {
+			c.AdminListen, c.Schemas = free.Listener.Addr().String(), settings
+		})),
+	}
+	d.SaveRegistry(settings)
+	d.Must(`{"a": 1}`, "produce", "t")
 	d.page("/topics/t/produce", url.Values{"value": {`{"a": 2}`}})
 	d.agree("the values", "1 2", map[string][2]string{
-		"consume": {d.must("", "consume", "t", "-e"), `{"a":(\d)}`},
+		"consume": {d.Must("", "consume", "t", "-e"), `{"a":(\d)}`},
 		"console": {d.page("/topics/t?from=oldest", nil), `{"a":(\d)}`},
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/broker"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol/client/schemas/schemastest"
 )
 
@@ -18,7 +19,7 @@ const paidSchema = `{"type":"record","name":"Paid","fields":[{"name":"id","type"
 
 // withRegistry is a broker with topic t, whose commands use a registry.
 type withRegistry struct {
-	*kafka
+	*clitest.Kafka
 	*schemastest.Registry
 }
 
@@ -26,7 +27,7 @@ func newWithRegistry(t *testing.T) withRegistry {
 	fake := new(schemastest.Registry)
 	web := httptest.NewServer(fake)
 	t.Cleanup(web.Close)
-	k := newBalsa(t, broker.Topic("t", 1))
+	k := clitest.NewBalsa(t, broker.Topic("t", 1))
 	t.Setenv("BALSA_SCHEMA_REGISTRY", web.URL)
 	return withRegistry{k, fake}
 }
@@ -35,7 +36,7 @@ func newWithRegistry(t *testing.T) withRegistry {
 // silence, and a text that begins with ! must be missing.
 func (w withRegistry) says(input, command string, code int, texts ...string) (stdout string) {
 	w.Helper()
-	stdout, stderr, got := w.balsa(input, strings.Fields(command)...)
+	stdout, stderr, got := w.Balsa(input, strings.Fields(command)...)
 	for _, text := range texts {
 		wanted, missing := strings.CutPrefix(text, "!")
 		if int(got) != code || strings.Contains(stderr, wanted) == missing || text == "" && stderr != "" {
@@ -67,8 +68,8 @@ func TestNoPlainRecordsInSilence(t *testing.T) {
 	w.Add("t-Paid", sr.TypeAvro, paidSchema)
 	w.Add("t-eu-value", sr.TypeAvro, paidSchema)
 	w.Add("q-Paid", sr.TypeAvro, paidSchema)
-	w.must("", "queue", "create", "q", "-p", "1")
-	w.must("", "queue", "create", "plain", "-p", "1")
+	w.Must("", "queue", "create", "q", "-p", "1")
+	w.Must("", "queue", "create", "plain", "-p", "1")
 	w.says(`{"id":1}`, "produce t -q", 1, "subjects t-Paid", "--value-subject", "nothing was sent")
 	w.says(`{"id":1}`, "produce t -q --schema-registry none", 0, "")
 	w.says(`{"value":{"id":1}}`, "produce t -q -i json", 1, "subjects t-Paid")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/log/vfs"
 	"balsa/server/auth/clusterca"
 )
@@ -19,9 +20,9 @@ import (
 // A node never changes its CA, so a corrected variable would not help a node that has stored such a one.
 func TestUnusableAuthorityIsNotStored(t *testing.T) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	succeed(t, err)
+	clitest.Succeed(t, err)
 	private, err := x509.MarshalECPrivateKey(key)
-	succeed(t, err)
+	clitest.Succeed(t, err)
 	for name, spoil := range map[string]func(*x509.Certificate){
 		"may not sign": func(c *x509.Certificate) { c.KeyUsage = x509.KeyUsageDigitalSignature },
 		"has expired":  func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) },
@@ -34,14 +35,14 @@ func TestUnusableAuthorityIsNotStored(t *testing.T) {
 		}
 		spoil(ca)
 		signed, err := x509.CreateCertificate(rand.Reader, ca, ca, key.Public(), key)
-		succeed(t, err)
+		clitest.Succeed(t, err)
 		t.Setenv(authorityVariable, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}))+
 			string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: private})))
 		dir := t.TempDir()
 		lock, err := vfs.OS{}.Lock(filepath.Join(dir, "lock")) // ends a start that accepts the CA
-		succeed(t, err)
-		try(t, "", "server", "--secure", "--listen", "127.0.0.1:0", "--data-dir", dir).fails("cannot sign")
-		succeed(t, lock.Close())
+		clitest.Succeed(t, err)
+		clitest.Try(t, "", "server", "--secure", "--listen", "127.0.0.1:0", "--data-dir", dir).Fails("cannot sign")
+		clitest.Succeed(t, lock.Close())
 		if cli.FileExists(clusterca.In(dir).CAFile()) {
 			t.Errorf("%s: the node has stored the CA", name)
 		}

@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/server/config"
 )
 
 func TestLocalConfigReadsTheContainersCommand(t *testing.T) {
 	t.Setenv("BALSA_ADMIN_LISTEN", ":1")
-	file := writeFile(t, "balsa.yaml", "listen: localhost:3")
+	file := clitest.WriteFile(t, "balsa.yaml", "listen: localhost:3")
 	for line, want := range map[string]string{
 		"/usr/bin/balsa server --in-container":                          ":1 :9092",
 		"/usr/bin/balsa server --admin-listen :2 --log-retention-ms -1": ":2 localhost:9092",
@@ -30,7 +31,7 @@ func TestLocalConfigReadsTheContainersCommand(t *testing.T) {
 
 func TestHintsInTheImage(t *testing.T) {
 	t.Setenv("BALSA_IN_IMAGE", "true")
-	try(t, "", "sh", "-c", "start.sh").exits(cli.ExitUsage, "has no shell")
+	clitest.Try(t, "", "sh", "-c", "start.sh").Exits(cli.ExitUsage, "has no shell")
 	denied := &fs.PathError{Op: "open", Path: "/var/lib/balsa/lock", Err: fs.ErrPermission}
 	hint, _ := cli.Explain(startError(config.Config{DataDir: "/var/lib/balsa"}, denied))
 	if !strings.Contains(hint, fmt.Sprint("chown -R ", os.Getuid())) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/raft"
 	"balsa/server"
@@ -40,7 +41,7 @@ func beginCluster(t *testing.T) config.Config {
 }
 
 func TestFirstUserGetsAProfile(t *testing.T) {
-	dir := withProfiles(t)
+	dir := clitest.WithProfiles(t)
 	logger := slog.New(slog.DiscardHandler)
 	for _, test := range []struct {
 		name, brokers, profile string
@@ -81,7 +82,7 @@ func TestServerReplacesNobodysProfile(t *testing.T) {
 		{"", "default.yaml", other},
 		{"DIR/settings", "settings", "data-dir: /var/lib/balsa\n"},
 	} {
-		dir := withProfiles(t)
+		dir := clitest.WithProfiles(t)
 		t.Setenv("BALSA_PROFILE", strings.Replace(c.variable, "DIR", dir, 1))
 		file := filepath.Join(dir, c.file)
 		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(file, []byte(c.text), 0o600)); err != nil {
@@ -101,7 +102,7 @@ func TestServerReplacesNobodysProfile(t *testing.T) {
 // Without a place for the profile the password stays where it was, and the log says where.
 func TestFirstUserWithoutHome(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", "")
-	t.Setenv("HOME", filepath.Join(writeFile(t, "file", ""), "home"))
+	t.Setenv("HOME", filepath.Join(clitest.WriteFile(t, "file", ""), "home"))
 	cfg := beginCluster(t)
 	var said bytes.Buffer
 	begun(cfg, io.Discard, slog.New(slog.NewTextHandler(&said, nil))).introduce([]string{"localhost:9092"})
@@ -112,7 +113,7 @@ func TestFirstUserWithoutHome(t *testing.T) {
 
 func TestInvite(t *testing.T) {
 	cfg := beginCluster(t)
-	stdout, stderr, code := balsa(t, "", "cluster", "invite", "--data-dir", cfg.DataDir, "--valid", "2h")
+	stdout, stderr, code := clitest.Balsa(t, "", "cluster", "invite", "--data-dir", cfg.DataDir, "--valid", "2h")
 	token, err := clusterca.ParseToken(stdout)
 	if code != cli.ExitOK || err != nil ||
 		time.Until(token.Ends()) > 2*time.Hour || time.Until(token.Ends()) < time.Hour {
@@ -122,7 +123,7 @@ func TestInvite(t *testing.T) {
 		{"--data-dir " + t.TempDir(), "is not the data directory of a secure cluster"},
 		{"--data-dir " + cfg.DataDir + " --valid 0s", "want a time"},
 	} {
-		try(t, "", strings.Fields("cluster invite "+test.flags)...).fails(test.want)
+		clitest.Try(t, "", strings.Fields("cluster invite "+test.flags)...).Fails(test.want)
 	}
 	// A log is no place for a token.
 	cfg.PeerListen = "127.0.0.1:1"
@@ -140,7 +141,7 @@ func TestServerWithoutToken(t *testing.T) {
 	} {
 		t.Setenv(joinVariable, test.token)
 		args := strings.Fields("server --secure --node-id 2 --join 127.0.0.1:1 --listen 127.0.0.1:0")
-		try(t, "", append(args, "--data-dir", t.TempDir())...).fails(test.want, "balsa cluster invite")
+		clitest.Try(t, "", append(args, "--data-dir", t.TempDir())...).Fails(test.want, "balsa cluster invite")
 	}
 }
 

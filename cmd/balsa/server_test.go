@@ -10,17 +10,16 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/log/vfs"
 	"balsa/server/config"
-	"balsa/test/harness"
 )
 
 // write writes a configuration file.
@@ -129,7 +128,9 @@ func TestConfigMistakes(t *testing.T) {
 // Every setting is a flag, in the file and in the environment under one name, and --print-config
 // prints a file that loads to the same.
 func TestEverySettingIsEverywhere(t *testing.T) {
-	stdout, stderr, code := balsa(t, "", "server", "--print-config", "--peers", "1@a:1,2@b:2", "--log-retention-ms", "5", "--no-delete-topics")
+	stdout, stderr, code := clitest.Balsa(
+		t, "", "server", "--print-config", "--peers", "1@a:1,2@b:2", "--log-retention-ms", "5", "--no-delete-topics",
+	)
 	if code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
@@ -149,7 +150,7 @@ func TestEverySettingIsEverywhere(t *testing.T) {
 			t.Errorf("setting %q is not printed", name)
 		}
 		// An unknown flag is found before --help takes effect.
-		_, stderr, _ := balsa(t, "", "server", "--"+name+"=x", "--help")
+		_, stderr, _ := clitest.Balsa(t, "", "server", "--"+name+"=x", "--help")
 		if strings.Contains(stderr, "unknown flag") {
 			t.Errorf("setting %s is no flag: %s", name, stderr)
 		}
@@ -164,20 +165,20 @@ func TestServerRefusesBadSettings(t *testing.T) {
 		{"--peers", "2@localhost:1"},
 		{"--config", "/does/not/exist.yaml"},
 	} {
-		try(t, "", append([]string{"server"}, args...)...).exits(cli.ExitUsage, "hint: ")
+		clitest.Try(t, "", append([]string{"server"}, args...)...).Exits(cli.ExitUsage, "hint: ")
 	}
 }
 
 // The commands work against the broker of the same binary, from its first start to its graceful
 // stop.
 func TestServerServes(t *testing.T) {
-	address, dir := freeAddress(t), t.TempDir()
+	address, dir := clitest.FreeAddress(t), t.TempDir()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	output, ended := background(ctx, "server", "--listen", address, "--data-dir", dir)
+	output, ended := clitest.Background(ctx, "server", "--listen", address, "--data-dir", dir)
 	client := func(input string, args ...string) string {
 		t.Helper()
-		stdout, stderr, code := balsa(t, input, append(args, "--brokers", address)...)
+		stdout, stderr, code := clitest.Balsa(t, input, append(args, "--brokers", address)...)
 		if code != cli.ExitOK {
 			t.Fatalf("balsa %s: exit code %d\n%s\nserver:\n%s", strings.Join(args, " "), code, stderr, output.String())
 		}
@@ -188,42 +189,14 @@ func TestServerServes(t *testing.T) {
 	if got := client("", "consume", "t", "--exit", "--format", `%k=%v\n`); got != "a=1\nb=2\n" {
 		t.Errorf("consumed %q", got)
 	}
-	try(t, "", "server", "--listen", address, "--data-dir", t.TempDir()).
-		exits(cli.ExitFailed, "hint: another process listens there")
-	try(t, "", "server", "--listen", "localhost:0", "--data-dir", dir).
-		exits(cli.ExitFailed, "hint: another balsa uses that data directory")
+	clitest.Try(t, "", "server", "--listen", address, "--data-dir", t.TempDir()).
+		Exits(cli.ExitFailed, "hint: another process listens there")
+	clitest.Try(t, "", "server", "--listen", "localhost:0", "--data-dir", dir).
+		Exits(cli.ExitFailed, "hint: another balsa uses that data directory")
 	stop()
 	if code := <-ended; code != cli.ExitOK {
 		t.Errorf("the server ended with exit code %d:\n%s", code, output.String())
 	}
-}
-
-// freeAddress returns an address on loopback that no other test gets.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	ports, err := harness.FreePorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprint("127.0.0.1:", ports[0])
-}
-
-// lockedBuffer is written by the server's goroutines and read by the test.
-type lockedBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
 }
 
 // systemd stands for the service manager: it returns what the server tells it from now on.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -14,47 +13,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/connect"
 )
 
-// with runs a command with streams of the test, and returns its standard error.
-func (k *kafka) with(ctx context.Context, std cli.Streams, args ...string) (stderr string, code cli.ExitCode) {
-	var errs bytes.Buffer
-	std.Err = &errs
-	if std.In == nil {
-		std.In = strings.NewReader("")
-	}
-	if std.Out == nil {
-		std.Out = io.Discard
-	}
-	code = run(ctx, append(args, "--brokers", k.brokers), &std)
-	return errs.String(), code
-}
-
-type writerFunc func([]byte) (int, error)
-
-func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
-
-// fullAfter takes room bytes, and then fails with err.
-func fullAfter(room int, err error) io.Writer {
-	return writerFunc(func(p []byte) (int, error) {
-		if len(p) > room {
-			return room, err
-		}
-		room -= len(p)
-		return len(p), nil
-	})
-}
-
 // withLines returns a cluster whose topic t has 2000 records, each of which prints as 100 bytes.
-func withLines(t *testing.T) *kafka {
+func withLines(t *testing.T) *clitest.Kafka {
 	t.Helper()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
 	var lines strings.Builder
 	for i := range 2000 {
 		fmt.Fprintf(&lines, "%099d\n", i)
 	}
-	k.must(lines.String(), "produce", "t")
+	k.Must(lines.String(), "produce", "t")
 	return k
 }
 
@@ -66,15 +37,15 @@ func TestGroupCommitsOnlyWrittenRecords(t *testing.T) {
 		code cli.ExitCode
 		next string
 	}{
-		"full":       {fullAfter(0, syscall.ENOSPC), cli.ExitFailed, "0"},
-		"fills":      {fullAfter(50_000, syscall.ENOSPC), cli.ExitFailed, "328"},
-		"readerDies": {fullAfter(50_000, syscall.EPIPE), cli.ExitReaderGone, "328"},
+		"full":       {clitest.FullAfter(0, syscall.ENOSPC), cli.ExitFailed, "0"},
+		"fills":      {clitest.FullAfter(50_000, syscall.ENOSPC), cli.ExitFailed, "328"},
+		"readerDies": {clitest.FullAfter(50_000, syscall.EPIPE), cli.ExitReaderGone, "328"},
 	} {
-		stderr, code := k.with(t.Context(), cli.Streams{Out: test.out}, "consume", "t", "-e", "-g", group)
+		stderr, code := k.With(t.Context(), cli.Streams{Out: test.out}, "consume", "t", "-e", "-g", group)
 		if code != test.code {
 			t.Errorf("%s: exit code %d: %s", group, code, stderr)
 		}
-		if next := k.must("", "consume", "t", "-g", group, "-n", "1", "-f", "%o"); next != test.next {
+		if next := k.Must("", "consume", "t", "-g", group, "-n", "1", "-f", "%o"); next != test.next {
 			t.Errorf("%s: the group goes on at offset %s, want %s", group, next, test.next)
 		}
 	}
@@ -89,12 +60,12 @@ func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
 			t.Parallel()
 			ctx, interrupt := context.WithCancel(t.Context())
 			defer interrupt()
-			stuck := writerFunc(func([]byte) (int, error) {
+			stuck := clitest.WriterFunc(func([]byte) (int, error) {
 				interrupt()
 				<-t.Context().Done()
 				return 0, io.ErrClosedPipe
 			})
-			if stderr, code := k.with(ctx, cli.Streams{Out: stuck}, "consume", "t", flag); code != want {
+			if stderr, code := k.With(ctx, cli.Streams{Out: stuck}, "consume", "t", flag); code != want {
 				t.Errorf("exit code %d, want %d: %s", code, want, stderr)
 			}
 		})
@@ -103,8 +74,8 @@ func TestInterruptEndsAConsumerWhoseReaderIsStuck(t *testing.T) {
 
 func TestIdleConsumerEndsWithItsReader(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
-	k.must("one\n", "produce", "t")
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
+	k.Must("one\n", "produce", "t")
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +85,7 @@ func TestIdleConsumerEndsWithItsReader(t *testing.T) {
 		_, _ = reader.Read(make([]byte, 10))
 		_ = reader.Close()
 	}()
-	stderr, code := k.with(t.Context(), cli.Streams{Out: writer}, "consume", "t")
+	stderr, code := k.With(t.Context(), cli.Streams{Out: writer}, "consume", "t")
 	if code != cli.ExitReaderGone || stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
@@ -122,13 +93,15 @@ func TestIdleConsumerEndsWithItsReader(t *testing.T) {
 
 func TestOutputThatIsLostIsAFailure(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
 	for command, want := range map[string]string{
 		"topic list": "no space", "topic describe t": "no space", "topic create u": "did its work", "cluster status": "no space",
 		"topic list --help": "no space", "topic list --version": "no space", "topic export t": "no space",
 		"user create ada": "`balsa user password NAME` makes another",
 	} {
-		stderr, code := k.with(t.Context(), cli.Streams{Out: fullAfter(0, syscall.ENOSPC)}, strings.Fields(command)...)
+		stderr, code := k.With(
+			t.Context(), cli.Streams{Out: clitest.FullAfter(0, syscall.ENOSPC)},
+			strings.Fields(command)...)
 		if code != cli.ExitFailed || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
@@ -147,12 +120,18 @@ func namedPipe(t *testing.T, text string) string {
 }
 
 func TestPipesAreReadOnce(t *testing.T) {
-	k := newKafka(t, kfake.SeedTopics(1, "t"), kfake.EnableSASL(), kfake.Superuser(connect.SCRAM512, "admin", "secret"))
-	k.must("", "produce", "t", namedPipe(t, "1\n2\n"), "--as", "admin", "--password-file", namedPipe(t, "secret"))
-	if got := k.must("", "consume", "t", "-e", "--as", "admin", "--password-file", namedPipe(t, "secret")); got != "1\n2\n" {
+	k := clitest.NewKafka(
+		t, kfake.SeedTopics(1, "t"), kfake.EnableSASL(), kfake.Superuser(connect.SCRAM512, "admin", "secret"),
+	)
+	k.Must("", "produce", "t", namedPipe(t, "1\n2\n"), "--as", "admin", "--password-file", namedPipe(t, "secret"))
+	if got := k.Must(
+		"", "consume", "t", "-e", "--as", "admin", "--password-file", namedPipe(t, "secret"),
+	); got != "1\n2\n" {
 		t.Errorf("got %q", got)
 	}
-	stdout, stderr, _ := balsa(t, "", "server", "--print-config", "--config", namedPipe(t, "rack: r1\ntopics: [orders]\n"))
+	stdout, stderr, _ := clitest.Balsa(
+		t, "", "server", "--print-config", "--config", namedPipe(t, "rack: r1\ntopics: [orders]\n"),
+	)
 	if !strings.Contains(stdout, "r1") || !strings.Contains(stdout, "orders") {
 		t.Errorf("a configuration from a pipe: %s%s", stdout, stderr)
 	}
@@ -164,7 +143,7 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestInterruptEndsTheWaitForInput(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
 	for _, command := range []string{"queue ack -", "user create ada --new-password-file -", "topic import", "produce t"} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		silent := readerFunc(func([]byte) (int, error) {
@@ -172,7 +151,7 @@ func TestInterruptEndsTheWaitForInput(t *testing.T) {
 			<-t.Context().Done()
 			return 0, io.EOF
 		})
-		stderr, code := k.with(ctx, cli.Streams{In: silent}, strings.Fields(command)...)
+		stderr, code := k.With(ctx, cli.Streams{In: silent}, strings.Fields(command)...)
 		if code != cli.ExitInterrupted {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
@@ -181,7 +160,7 @@ func TestInterruptEndsTheWaitForInput(t *testing.T) {
 
 func TestInterruptedProducerSendsEveryLineThatItTook(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(1, "t"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(1, "t"))
 	const input = "1\n2\n3\nfour\n5\n"
 	for _, test := range []struct{ input, left string }{{input, "5\n"}, {"6\n7\n8\nni", ""}} {
 		ctx, interrupt := context.WithCancel(t.Context())
@@ -190,12 +169,12 @@ func TestInterruptedProducerSendsEveryLineThatItTook(t *testing.T) {
 			interrupt()
 			return pipe.Read(p[:min(len(p), 8)])
 		})
-		stderr, code := k.with(ctx, cli.Streams{In: in}, "produce", "t")
+		stderr, code := k.With(ctx, cli.Streams{In: in}, "produce", "t")
 		if left, _ := io.ReadAll(pipe); code != cli.ExitInterrupted || string(left) != test.left {
 			t.Errorf("exit code %d, %q is left: %s", code, left, stderr)
 		}
 	}
-	if got := k.must("", "consume", "t", "-e", "-f", "%v "); got != "1 2 3 four 6 7 8 " {
+	if got := k.Must("", "consume", "t", "-e", "-f", "%v "); got != "1 2 3 four 6 7 8 " {
 		t.Errorf("the topic has %q", got)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/daemon"
 	"balsa/internal/safetext"
@@ -34,7 +35,7 @@ func checkText(t *testing.T, what, output string) {
 
 // Names that users chose are escaped in tables, lines, errors, hints and JSON. Payloads are not.
 func TestNamesStayText(t *testing.T) {
-	withProfiles(t)
+	clitest.WithProfiles(t)
 	address := broker.Start(t).Addresses()[0]
 	t.Setenv("BALSA_BROKERS", address)
 	for _, command := range []string{
@@ -47,18 +48,22 @@ func TestNamesStayText(t *testing.T) {
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "NAME", steering)
 		}
-		stdout, stderr, _ := balsa(t, "", args...)
+		stdout, stderr, _ := clitest.Balsa(t, "", args...)
 		checkText(t, command, stdout+stderr)
 		if !strings.Contains(stdout+stderr, "row") && args[1] != "send" {
 			t.Errorf("%s does not show the name: %s%s", command, stdout, stderr)
 		}
 	}
 	for _, args := range [][]string{{"consume", "jobs", "--exit"}, {"queue", "receive", "jobs", "--format", `%v\n`}} {
-		if stdout, stderr, _ := balsa(t, "", args...); stdout != steering+"\n" {
+		if stdout, stderr, _ := clitest.Balsa(t, "", args...); stdout != steering+"\n" {
 			t.Errorf("%v prints the value as %q; %s", args, stdout, stderr)
 		}
 	}
-	if _, stderr, _ := balsa(t, "", "queue", "receive", "jobs", "--group", "a;b"); !strings.Contains(stderr, "--group 'a;b'`") {
+	if _, stderr, _ := clitest.Balsa(
+		t, "", "queue", "receive", "jobs", "--group", "a;b",
+	); !strings.Contains(
+		stderr, "--group 'a;b'`",
+	) {
 		t.Errorf("the command in the hint is not quoted: %s", stderr)
 	}
 	checkCompletion(t, address)
@@ -79,7 +84,9 @@ func checkCompletion(t *testing.T, address string) {
 			t.Fatal(err)
 		}
 	}
-	if stdout, _, _ := balsa(t, "", "complete", "--", "group", "describe", ""); stdout != "b; $(c)\njobs\njobs.dead\n" {
+	if stdout, _, _ := clitest.Balsa(
+		t, "", "complete", "--", "group", "describe", "",
+	); stdout != "b; $(c)\njobs\njobs.dead\n" {
 		t.Errorf("completions of groups: %q", stdout)
 	}
 	got := inShell(t, "bash", `
@@ -104,10 +111,10 @@ func TestLogStaysText(t *testing.T) {
 
 // An error names the place of a mistake, but repeats no secret.
 func TestErrorsRepeatNoSecret(t *testing.T) {
-	dir := withProfiles(t)
+	dir := clitest.WithProfiles(t)
 	check := func(want string, args ...string) {
 		t.Helper()
-		_, stderr, code := balsa(t, "", args...)
+		_, stderr, code := clitest.Balsa(t, "", args...)
 		if code == cli.ExitOK || strings.Contains(stderr, "s3cret") || !strings.Contains(stderr, want) {
 			t.Errorf("%v: exit code %d, want %q without the secret in %s", args, code, want, stderr)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/protocol/client/operator"
 )
 
@@ -35,28 +36,31 @@ func TestTopMeasures(t *testing.T) {
 	now.ends[part("c", 0)] = 1000 // it may be old, so the rate is not known
 	var text strings.Builder
 	now.measure(before).print(&text, 3)
-	golden(t, "top", text.String())
+	clitest.Golden(t, "top", text.String())
 }
 
 func TestTop(t *testing.T) {
 	t.Parallel()
-	k := newKafka(t, kfake.SeedTopics(2, "log"))
+	k := clitest.NewKafka(t, kfake.SeedTopics(2, "log"))
 	for range 5 {
-		k.produce(&kgo.Record{Topic: "log", Partition: 1, Value: []byte("x")})
+		k.Produce(&kgo.Record{Topic: "log", Partition: 1, Value: []byte("x")})
 	}
-	k.must("", "consume", "log", "--group", "g", "--max", "2")
+	k.Must("", "consume", "log", "--group", "g", "--max", "2")
 	var m measurement
-	decode(t, k.must("", "top", "--interval", "100ms", "--count", "1", "--output", "json"), &m)
+	clitest.Decode(t, k.Must("", "top", "--interval", "100ms", "--count", "1", "--output", "json"), &m)
 	if len(m.Topics) != 1 || m.Topics[0].Topic != "log" || len(m.Groups) != 1 {
 		t.Fatalf("%+v", m)
 	}
 	if g := m.Groups[0]; g.Group != "g" || g.Lag != 3 || g.Slowest != 1 || g.SlowestLag != 3 {
 		t.Errorf("%+v", g)
 	}
-	if text := k.must("", "top", "-i", "100ms", "-n", "2"); strings.Count(text, "WRITTEN/S") != 2 || strings.Contains(text, "\x1b") {
+	if text := k.Must(
+		"", "top", "-i", "100ms", "-n", "2",
+	); strings.Count(text, "WRITTEN/S") != 2 ||
+		strings.Contains(text, "\x1b") {
 		t.Errorf("not a terminal: %q", text)
 	}
-	k.try("", "top", "--interval", "0s").exits(cli.ExitUsage)
+	k.Try("", "top", "--interval", "0s").Exits(cli.ExitUsage)
 }
 
 // Apache Kafka names the partitions of a share group before the group has a start offset in them.

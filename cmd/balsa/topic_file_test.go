@@ -15,13 +15,14 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/server/config"
 )
 
 // places returns the committed records of a topic, in the order of each partition, without offsets.
-func (k *kafka) places(topic string) []string {
+func places(k *clitest.Kafka, topic string) []string {
 	k.Helper()
-	printed := k.must("", "consume", topic, "-e", "--committed", "-o", "json")
+	printed := k.Must("", "consume", topic, "-e", "--committed", "-o", "json")
 	lines := strings.Split(regexp.MustCompile(`"topic":"[^"]*",|"offset":\d+,`).ReplaceAllString(printed, ""), "\n")
 	slices.SortStableFunc(lines, func(a, b string) int {
 		return strings.Compare(strings.SplitN(a, ",", 2)[0], strings.SplitN(b, ",", 2)[0])
@@ -30,10 +31,12 @@ func (k *kafka) places(topic string) []string {
 }
 
 // begin writes one record to partition 1, in a transaction that stays open.
-func (k *kafka) begin(topic, value string) *kgo.Client {
+func begin(k *clitest.Kafka, topic, value string) *kgo.Client {
 	k.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.brokers), kgo.TransactionalID(value), kgo.TransactionTimeout(10*time.Minute),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(
+		kgo.SeedBrokers(k.Brokers), kgo.TransactionalID(value), kgo.TransactionTimeout(10*time.Minute),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	)
 	if err != nil {
 		k.Fatal(err)
 	}
@@ -46,42 +49,57 @@ func (k *kafka) begin(topic, value string) *kgo.Client {
 }
 
 // transact writes one record to partition 1, and ends its transaction.
-func (k *kafka) transact(topic, value string, end kgo.TransactionEndTry) {
+func transact(k *clitest.Kafka, topic, value string, end kgo.TransactionEndTry) {
 	k.Helper()
-	if err := k.begin(topic, value).EndTransaction(k.Context(), end); err != nil {
+	if err := begin(k, topic, value).EndTransaction(k.Context(), end); err != nil {
 		k.Fatal(err)
 	}
 }
 
 func TestExportAndImport(t *testing.T) {
 	t.Parallel()
-	from := newBalsa(t, broker.Settings(func(c *config.Config) { c.RetentionMs = -1 }))
-	from.must("", "topic", "create", "people", "-p", "4", "-c", "segment.bytes=2MiB")
+	from := clitest.NewBalsa(t, broker.Settings(func(c *config.Config) { c.RetentionMs = -1 }))
+	from.Must("", "topic", "create", "people", "-p", "4", "-c", "segment.bytes=2MiB")
 	random := rand.New(rand.NewPCG(1, 1))
 	for i := range 30 { // in partitions that no partitioner would choose
-		from.produce(&kgo.Record{Topic: "people", Partition: random.Int32N(3), Key: fmt.Append(nil, i%7), Value: fmt.Append(nil, i)})
+		from.Produce(
+			&kgo.Record{
+				Topic: "people", Partition: random.Int32N(3), Key: fmt.Append(nil, i%7),
+				Value: fmt.Append(nil, i),
+			},
+		)
 	}
-	from.produce(
+	from.Produce(
 		&kgo.Record{Topic: "people", Key: []byte{0xff}, Headers: []kgo.RecordHeader{{Key: "\xff", Value: []byte{}}, {Key: "h"}}},
 		&kgo.Record{Topic: "people", Key: []byte{}, Value: []byte("\x1b[2J\r\n")},
 	)
 	// Only compressed does this record fit the topic's max.message.bytes.
-	from.must(strings.Repeat("x", 2<<20), "produce", "people", "-p", "2", "-z", "zstd", "--max-record", "3MiB")
-	from.transact("people", "aborted", kgo.TryAbort)
-	from.transact("people", "committed", kgo.TryCommit)
-	from.must("", "topic", "alter", "people", "-c", "message.timestamp.type=LogAppendTime", "-c", "message.timestamp.before.max.ms=1h")
-	want := from.places("people")
+	from.Must(strings.Repeat("x", 2<<20), "produce", "people", "-p", "2", "-z", "zstd", "--max-record", "3MiB")
+	transact(from, "people", "aborted", kgo.TryAbort)
+	transact(from, "people", "committed", kgo.TryCommit)
+	from.Must(
+		"", "topic", "alter", "people", "-c", "message.timestamp.type=LogAppendTime", "-c",
+		"message.timestamp.before.max.ms=1h",
+	)
+	want := places(from, "people")
 
-	to := newBalsa(t) // keeps records for 7 days
+	to := clitest.NewBalsa(t) // keeps records for 7 days
 	for i, name := range []string{"p.jsonl", "p.GZ", "p.zst"} {
 		file, topic := filepath.Join(t.TempDir(), name), fmt.Sprint("people", i)
-		from.must("", "topic", "export", "people", file)
-		to.must("", "topic", "import", file, "--to", topic)
-		if got := to.places(topic); !slices.Equal(got, want) || slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, "aborted") }) {
+		from.Must("", "topic", "export", "people", file)
+		to.Must("", "topic", "import", file, "--to", topic)
+		if got := places(
+			to, topic,
+		); !slices.Equal(got, want) ||
+			slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, "aborted") }) {
 			t.Errorf("%s has %d records, want %d:\n%.2000s", topic, len(got), len(want), got)
 		}
 		const configs = `"configs":{"message.timestamp.before.max.ms":"3600000","message.timestamp.type":"LogAppendTime","retention.ms":"-1","segment.bytes":"2097152"}`
-		if head, _, _ := strings.Cut(to.must("", "topic", "export", topic), "\n"); !strings.Contains(head, `"partitions":4,`+configs) {
+		if head, _, _ := strings.Cut(
+			to.Must("", "topic", "export", topic), "\n",
+		); !strings.Contains(
+			head, `"partitions":4,`+configs,
+		) {
 			t.Errorf("%s is %s", topic, head)
 		}
 	}
@@ -89,37 +107,44 @@ func TestExportAndImport(t *testing.T) {
 
 func TestImportKeepsRecordsThatRetentionWouldDelete(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "topic", "create", "t")
-	k.produce(&kgo.Record{Topic: "t", Value: []byte("old")}, &kgo.Record{Topic: "t", Value: []byte("new"), Timestamp: time.Now()})
-	file := strings.Replace(k.must("", "topic", "export", "t"), `"configs":{}`, `"configs":{"retention.bytes":"10"}`, 1)
-	_, stderr, code := k.balsa(file, "topic", "import", "--to", "kept")
-	head, _, _ := strings.Cut(k.must("", "topic", "export", "kept"), "\n")
+	k := clitest.NewBalsa(t)
+	k.Must("", "topic", "create", "t")
+	k.Produce(
+		&kgo.Record{Topic: "t", Value: []byte("old")},
+		&kgo.Record{Topic: "t", Value: []byte("new"), Timestamp: time.Now()},
+	)
+	file := strings.Replace(k.Must("", "topic", "export", "t"), `"configs":{}`, `"configs":{"retention.bytes":"10"}`, 1)
+	_, stderr, code := k.Balsa(file, "topic", "import", "--to", "kept")
+	head, _, _ := strings.Cut(k.Must("", "topic", "export", "kept"), "\n")
 	if code != cli.ExitOK || strings.Count(stderr, "would delete imported records") != 2 ||
 		!strings.Contains(head, `{"retention.bytes":"-1","retention.ms":"-1"}`) {
 		t.Errorf("exit code %d: %s%s", code, stderr, head)
 	}
-	k.must(file, "topic", "import", "--to", "chosen", "-c", "retention.ms=1d", "-c", "retention.bytes=")
-	if head, _, _ := strings.Cut(k.must("", "topic", "export", "chosen"), "\n"); !strings.Contains(head, `"configs":{"retention.ms":"86400000"}`) {
+	k.Must(file, "topic", "import", "--to", "chosen", "-c", "retention.ms=1d", "-c", "retention.bytes=")
+	if head, _, _ := strings.Cut(
+		k.Must("", "topic", "export", "chosen"), "\n",
+	); !strings.Contains(
+		head, `"configs":{"retention.ms":"86400000"}`,
+	) {
 		t.Errorf("with --config: %s", head)
 	}
 }
 
 func TestImportWarnsOfChangedOffsets(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("", "topic", "create", "t", "-p", "2")
-	k.must("a\nb\n", "produce", "t", "-p", "0")
-	k.transact("t", "first", kgo.TryCommit) // its marker follows the last record
-	exact := k.must("", "topic", "export", "t")
-	k.transact("t", "second", kgo.TryCommit)
+	k := clitest.NewBalsa(t)
+	k.Must("", "topic", "create", "t", "-p", "2")
+	k.Must("a\nb\n", "produce", "t", "-p", "0")
+	transact(k, "t", "first", kgo.TryCommit) // its marker follows the last record
+	exact := k.Must("", "topic", "export", "t")
+	transact(k, "t", "second", kgo.TryCommit)
 	for name, c := range map[string]struct{ file, want string }{
 		"exact":  {exact, ""},
-		"marker": {k.must("", "topic", "export", "t"), "offset 2 of partition 1 is now 1"},
+		"marker": {k.Must("", "topic", "export", "t"), "offset 2 of partition 1 is now 1"},
 		"start":  {strings.Replace(exact, `0,"offset":0,`, `0,"offset":10,`, 1), "offset 10 of partition 0 is now 0"},
 		"hole":   {strings.Replace(exact, `0,"offset":1,`, `0,"offset":7,`, 1), "offset 7 of partition 0 is now 1"},
 	} {
-		_, stderr, code := k.balsa(c.file, "topic", "import", "--to", name, "--quiet")
+		_, stderr, code := k.Balsa(c.file, "topic", "import", "--to", name, "--quiet")
 		warned := strings.Contains(stderr, "balsa mirror run")
 		if code != cli.ExitOK || warned != (c.want != "") || !strings.Contains(stderr, c.want) {
 			t.Errorf("%s: exit code %d: %s", name, code, stderr)
@@ -129,13 +154,13 @@ func TestImportWarnsOfChangedOffsets(t *testing.T) {
 
 func TestImportNoticesDamage(t *testing.T) {
 	t.Parallel()
-	k := newBalsa(t)
-	k.must("one\ntwo\n", "produce", "t")
-	file := k.must("", "topic", "export", "t")
+	k := clitest.NewBalsa(t)
+	k.Must("one\ntwo\n", "produce", "t")
+	file := k.Must("", "topic", "export", "t")
 	lines := strings.SplitAfter(file, "\n")
 	for i, test := range []struct{ file, want string }{
 		{"\ufeff" + strings.ReplaceAll(file, "\n", "\r\n\r\n"), "imported topic"},
-		{utf16LE(file), "imported topic"},
+		{clitest.UTF16LE(file), "imported topic"},
 		{lines[0] + lines[1], "cut off after line 2"},
 		{lines[0] + lines[1] + lines[3], "has 1 record instead of 2"},
 		{lines[0] + lines[2] + lines[1] + lines[3], "another checksum"},
@@ -147,12 +172,12 @@ func TestImportNoticesDamage(t *testing.T) {
 		{strings.Replace(file, `"balsa_export":1`, `"balsa_export":2`, 1), "newer balsa"},
 		{strings.Replace(file, `"configs":{}`, `"configs":{"no.such":"1"}`, 1), "--config NAME= leaves it out"},
 	} {
-		_, stderr, code := k.balsa(test.file, "topic", "import", "--to", fmt.Sprint("t", i))
+		_, stderr, code := k.Balsa(test.file, "topic", "import", "--to", fmt.Sprint("t", i))
 		if !strings.Contains(stderr, test.want) || (code == cli.ExitOK) != (test.want == "imported topic") {
 			t.Errorf("want %q, got exit code %d: %s", test.want, code, stderr)
 		}
 	}
-	k.try(file, "topic", "import").exits(cli.ExitFailed, "topic t exists already")
-	k.must("", "queue", "create", "jobs")
-	k.try("", "topic", "export", "jobs").exits(cli.ExitFailed, "is a queue")
+	k.Try(file, "topic", "import").Exits(cli.ExitFailed, "topic t exists already")
+	k.Must("", "queue", "create", "jobs")
+	k.Try("", "topic", "export", "jobs").Exits(cli.ExitFailed, "is a queue")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/internal/wire"
 	"balsa/log/batch"
 	"balsa/protocol/client/operator"
@@ -18,11 +19,11 @@ import (
 )
 
 // standbyWith returns a node with the mirror t of an address, and a client. The mirror has two records.
-func standbyWith(t *testing.T, address string) (*kafka, *kgo.Client) {
-	k := newBalsa(t)
+func standbyWith(t *testing.T, address string) (*clitest.Kafka, *kgo.Client) {
+	k := clitest.NewBalsa(t)
 	source := mirroring.Source{Cluster: "old", Address: address}
-	k.must("", "topic", "create", "t", "-p", "1", "-c", mirroring.ConfigSource+"="+source.Config())
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.brokers))
+	k.Must("", "topic", "create", "t", "-p", "1", "-c", mirroring.ConfigSource+"="+source.Config())
+	client, err := kgo.NewClient(kgo.SeedBrokers(k.Brokers))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,9 +49,9 @@ func standbyWith(t *testing.T, address string) (*kafka, *kgo.Client) {
 }
 
 // shows checks that a command's output contains a text.
-func (k *kafka) shows(text string, args ...string) {
+func shows(k *clitest.Kafka, text string, args ...string) {
 	k.Helper()
-	if stdout, stderr, _ := k.balsa("", args...); !strings.Contains(stdout, text) {
+	if stdout, stderr, _ := k.Balsa("", args...); !strings.Contains(stdout, text) {
 		k.Errorf("balsa %s lacks %q:\n%s%s", strings.Join(args, " "), text, stdout, stderr)
 	}
 }
@@ -58,19 +59,19 @@ func (k *kafka) shows(text string, args ...string) {
 func TestCommandsShowAMirror(t *testing.T) {
 	t.Parallel()
 	k, _ := standbyWith(t, "kafka-1:9092")
-	k.shows("mirror of kafka-1:9092", "topic", "list")
-	k.shows("mirror of kafka-1:9092", "topic", "describe", "t")
-	k.shows(`"source": "kafka-1:9092"`, "topic", "describe", "t", "-o", "json")
-	k.try("x\n", "produce", "t").exits(cli.ExitFailed, "topic t is a mirror of kafka-1:9092", "balsa mirror promote")
+	shows(k, "mirror of kafka-1:9092", "topic", "list")
+	shows(k, "mirror of kafka-1:9092", "topic", "describe", "t")
+	shows(k, `"source": "kafka-1:9092"`, "topic", "describe", "t", "-o", "json")
+	k.Try("x\n", "produce", "t").Exits(cli.ExitFailed, "topic t is a mirror of kafka-1:9092", "balsa mirror promote")
 
-	k.must(k.must("", "topic", "export", "t"), "topic", "import", "--to", "imported")
-	k.must("x\n", "produce", "imported")
+	k.Must(k.Must("", "topic", "export", "t"), "topic", "import", "--to", "imported")
+	k.Must("x\n", "produce", "imported")
 
-	k.must("", "topic", "alter", "t", "-c", mirroring.ConfigPromoted+"=1800000000000")
-	k.shows("promoted 2027-01-15 08:00 UTC (was a mirror of kafka-1:9092)", "topic", "describe", "t")
-	k.shows(`"promoted": "2027-01-15T08:00:00Z"`, "topic", "list", "-o", "json")
-	k.must("x\n", "produce", "t")
-	if file := k.must("", "topic", "export", "t"); strings.Contains(file, "mirror") {
+	k.Must("", "topic", "alter", "t", "-c", mirroring.ConfigPromoted+"=1800000000000")
+	shows(k, "promoted 2027-01-15 08:00 UTC (was a mirror of kafka-1:9092)", "topic", "describe", "t")
+	shows(k, `"promoted": "2027-01-15T08:00:00Z"`, "topic", "list", "-o", "json")
+	k.Must("x\n", "produce", "t")
+	if file := k.Must("", "topic", "export", "t"); strings.Contains(file, "mirror") {
 		t.Errorf("the export has a config of the mirror: %s", file)
 	}
 }
@@ -79,7 +80,7 @@ func TestSourceOfAMirrorStaysText(t *testing.T) {
 	t.Parallel()
 	k, _ := standbyWith(t, "a\x1b[2J\nforged")
 	for _, args := range [][]string{{"topic", "list"}, {"topic", "describe", "t"}, {"produce", "t"}} {
-		stdout, stderr, _ := k.balsa("x\n", args...)
+		stdout, stderr, _ := k.Balsa("x\n", args...)
 		all := stdout + stderr
 		if !strings.Contains(all, "forged") || strings.Contains(all, "\x1b") || strings.Contains(all, "\nforged") {
 			t.Errorf("%v: %q", args, all)
@@ -97,7 +98,7 @@ func TestDoctorExpectsNoConsumersOfAMirror(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	k.shows("no records wait for a group without consumers", "doctor")
-	k.must("", "topic", "alter", "t", "-c", mirroring.ConfigPromoted+"=1")
-	k.shows("records wait for groups without consumers: billing (1)\n", "doctor")
+	shows(k, "no records wait for a group without consumers", "doctor")
+	k.Must("", "topic", "alter", "t", "-c", mirroring.ConfigPromoted+"=1")
+	shows(k, "records wait for groups without consumers: billing (1)\n", "doctor")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/internal/testenv"
 )
 
@@ -45,7 +46,7 @@ func TestMistakesNameWhatWasMeant(t *testing.T) {
 		{[]string{"queue", "ack"}, "missing argument <receipt>"},
 		{[]string{"-b", "localhost:1", "topic", "list"}, "unknown flag -b\nhint: flags follow the command"},
 	} {
-		stdout, stderr, code := balsa(t, "", test.args...)
+		stdout, stderr, code := clitest.Balsa(t, "", test.args...)
 		if code != cli.ExitUsage || stdout != "" || !strings.Contains(stderr, test.want) {
 			t.Errorf("balsa %s: exit code %d, stdout %q, stderr %q, want %q", strings.Join(test.args, " "), code, stdout, stderr, test.want)
 		}
@@ -65,8 +66,8 @@ func TestUnreachableBroker(t *testing.T) {
 		{"queue", "list"},
 		{"queue", "receive", "x"},
 	} {
-		try(t, "line\n", append(args, "--brokers", "127.0.0.1:1", "--timeout", "2s")...).
-			exits(cli.ExitUnreachable, "127.0.0.1:1", "hint: is a broker running there?")
+		clitest.Try(t, "line\n", append(args, "--brokers", "127.0.0.1:1", "--timeout", "2s")...).
+			Exits(cli.ExitUnreachable, "127.0.0.1:1", "hint: is a broker running there?")
 	}
 }
 
@@ -86,7 +87,7 @@ func TestHelp(t *testing.T) {
 		"queue purge", "queue stats", "queue dead-letters", "queue redrive", "queue adopt", "queue delete",
 		"queue describe", "schedule describe",
 	} {
-		stdout, stderr, code := balsa(t, "", append(strings.Fields(command), "--help")...)
+		stdout, stderr, code := clitest.Balsa(t, "", append(strings.Fields(command), "--help")...)
 		if code != cli.ExitOK || stderr != "" || !strings.HasPrefix(stdout, "Usage: balsa") {
 			t.Errorf("%s --help: exit code %d\n%s%s", command, code, stdout, stderr)
 		}
@@ -113,31 +114,31 @@ func TestHelpAndVersionAsPeopleAskForThem(t *testing.T) {
 		{"version", "--version"},
 		{"version", "topic list --version"},
 	} {
-		asked, stderr, code := balsa(t, "", strings.Fields(pair[0])...)
-		want, _, _ := balsa(t, "", strings.Fields(pair[1])...)
+		asked, stderr, code := clitest.Balsa(t, "", strings.Fields(pair[0])...)
+		want, _, _ := clitest.Balsa(t, "", strings.Fields(pair[1])...)
 		if asked != want || want == "" || code != cli.ExitOK || stderr != "" {
 			t.Errorf("balsa %s: exit code %d\n%s%s\nwant what %s prints:\n%s", pair[0], code, asked, stderr, pair[1], want)
 		}
 	}
-	try(t, "", "help", "topci").exits(cli.ExitUsage, "topci")
+	clitest.Try(t, "", "help", "topci").Exits(cli.ExitUsage, "topci")
 }
 
 func TestNoArgumentsShowsHelp(t *testing.T) {
 	t.Parallel()
-	stdout, _, code := balsa(t, "")
+	stdout, _, code := clitest.Balsa(t, "")
 	if code != cli.ExitOK || !strings.Contains(stdout, "topic create") {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
 }
 
 func TestVersion(t *testing.T) {
-	stdout, _, code := balsa(t, "", "version")
+	stdout, _, code := clitest.Balsa(t, "", "version")
 	if code != cli.ExitOK || !strings.HasPrefix(stdout, "balsa ") {
 		t.Errorf("exit code %d, %q", code, stdout)
 	}
 	var version map[string]string
-	stdout, _, _ = balsa(t, "", "version", "--output", "json")
-	decode(t, stdout, &version)
+	stdout, _, _ = clitest.Balsa(t, "", "version", "--output", "json")
+	clitest.Decode(t, stdout, &version)
 	if version["version"] == "" || version["commit"] == "" || version["go"] == "" {
 		t.Errorf("version is %v", version)
 	}
@@ -169,8 +170,8 @@ func TestParserHasOnlyTheNamedCommand(t *testing.T) {
 	}
 	for _, line := range []string{"server", "acl", "acl explain", "bench end-to-end", "queue dead-letters"} {
 		words := strings.Fields(line)
-		alone, _, _ := balsa(t, "", append(words, "--help")...)
-		if amongAll, _, _ := balsa(t, "", append([]string{"help"}, words...)...); alone != amongAll {
+		alone, _, _ := clitest.Balsa(t, "", append(words, "--help")...)
+		if amongAll, _, _ := clitest.Balsa(t, "", append([]string{"help"}, words...)...); alone != amongAll {
 			t.Errorf("%v --help differs from help %[1]v at %s", words, testenv.FirstDifference(alone, amongAll))
 		}
 	}

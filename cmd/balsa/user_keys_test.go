@@ -9,20 +9,21 @@ import (
 	"testing"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 )
 
 // Users make access keys for themselves, and an administrator for others. Only the first output has
 // the secret.
 func TestAccessKeys(t *testing.T) {
-	profiles, address := withProfiles(t), freeAddress(t)
+	profiles, address := clitest.WithProfiles(t), clitest.FreeAddress(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	output, ended := background(ctx, "server", "--secure", "--listen", address, "--data-dir", t.TempDir())
+	output, ended := clitest.Background(ctx, "server", "--secure", "--listen", address, "--data-dir", t.TempDir())
 	defer func() { stop(); <-ended }()
 	t.Setenv("BALSA_BROKERS", address)
 	must := func(args ...string) string {
 		t.Helper()
-		stdout, stderr, code := balsa(t, "", args...)
+		stdout, stderr, code := clitest.Balsa(t, "", args...)
 		if code != cli.ExitOK {
 			t.Fatalf("balsa %v: exit code %d, %s\nserver:\n%s", args, code, stderr, output.String())
 		}
@@ -31,8 +32,8 @@ func TestAccessKeys(t *testing.T) {
 	must("cluster", "status", "--wait", "30s") // also until the profile of the first user is there
 	must("user", "create", "ada", "bob", "--save")
 
-	k := &kafka{T: t, brokers: address}
-	stderr, code := k.with(ctx, cli.Streams{Out: fullAfter(0, syscall.ENOSPC)}, "user", "create-key", "ada")
+	k := &clitest.Kafka{T: t, Brokers: address}
+	stderr, code := k.With(ctx, cli.Streams{Out: clitest.FullAfter(0, syscall.ENOSPC)}, "user", "create-key", "ada")
 	if keys := must("user", "list-keys"); code != cli.ExitFailed || keys != "" {
 		t.Errorf("a key whose secret is lost: exit code %d: %s%s", code, stderr, keys)
 	}
@@ -52,9 +53,9 @@ func TestAccessKeys(t *testing.T) {
 		t.Errorf("the name of a user is run: %s", ran)
 	}
 	var own accessKey
-	decode(t, must("user", "create-key", "--as", "ada", "-o", "json"), &own)
+	clitest.Decode(t, must("user", "create-key", "--as", "ada", "-o", "json"), &own)
 	var listed []accessKey
-	decode(t, must("user", "list-keys", "--as", "ada", "-o", "json"), &listed)
+	clitest.Decode(t, must("user", "list-keys", "--as", "ada", "-o", "json"), &listed)
 	if own.User != "ada" || len(own.Secret) != 40 || len(listed) != 2 || listed[0].Secret+listed[1].Secret != "" {
 		t.Errorf("ada made %+v and sees %+v", own, listed)
 	}
@@ -67,7 +68,7 @@ func TestAccessKeys(t *testing.T) {
 		{"user delete-key --as bob " + own.ID, "only its owner or an administrator"},
 		{"user delete-key nobody", "`balsa user list-keys`"},
 	} {
-		try(t, "", strings.Fields(refused.args)...).exits(cli.ExitFailed, refused.want)
+		clitest.Try(t, "", strings.Fields(refused.args)...).Exits(cli.ExitFailed, refused.want)
 	}
 	t.Run("sender", func(t *testing.T) { checkSender(t, must) }) // here, to start no second secure server
 	must("user", "delete-key", own.ID)
@@ -86,26 +87,33 @@ func checkSender(t *testing.T, must func(...string) string) {
 	if out := must("queue", "create", "pay", "--if-not-exists", "--as", "bob") + must("queue", "list", "--as", "bob"); strings.Count(out, "pay") != 2 {
 		t.Errorf("a sender sees\n%s", out)
 	}
-	try(t, "", "queue", "create", "pay", "--if-not-exists", "--visibility", "1h", "--as", "bob").exits(cli.ExitFailed)
+	clitest.Try(
+		t, "", "queue", "create", "pay", "--if-not-exists", "--visibility", "1h", "--as", "bob",
+	).Exits(
+		cli.ExitFailed,
+	)
 }
 
 // checkFewRights lets bob write to a secure server whose log is output, and takes his rights again.
-func checkFewRights(k *kafka, output *lockedBuffer) {
+func checkFewRights(k *clitest.Kafka, output *clitest.LockedBuffer) {
 	k.Helper()
-	k.must("", "acl", "add", "--user", "bob", "--producer", "--topic", "copy*")
-	defer k.must("", "acl", "remove", "--user", "bob")
-	k.must("", "topic", "create", "copy", "-p", "2")
+	k.Must("", "acl", "add", "--user", "bob", "--producer", "--topic", "copy*")
+	defer k.Must("", "acl", "remove", "--user", "bob")
+	k.Must("", "topic", "create", "copy", "-p", "2")
 	const old = `{"topic":"secret","partition":1,"timestamp":"8d ago","value":"x"}`
 	for _, topic := range []string{"copy", "copy-new"} {
-		k.try(old, "produce", topic, "-i", "json", "--as", "bob").
-			exits(cli.ExitFailed, "the retention of topic "+topic+" cannot be read")
-		k.must(old, "produce", topic, "-i", "json", "--as", "bob", "--drop-expired")
+		k.Try(old, "produce", topic, "-i", "json", "--as", "bob").
+			Exits(cli.ExitFailed, "the retention of topic "+topic+" cannot be read")
+		k.Must(old, "produce", topic, "-i", "json", "--as", "bob", "--drop-expired")
 	}
 	if strings.Contains(output.String(), `refused="DESCRIBE`) {
 		k.Errorf("the audit log has refusals:\n%s", output.String())
 	}
-	_, stderr, _ := k.balsa(k.must("", "topic", "export", "copy"), "topic", "import", "--to", "copy2", "--as", "bob")
-	if records := k.must("", "consume", "copy2", "-e"); records != "" || !strings.Contains(stderr, "needs the right read") {
+	_, stderr, _ := k.Balsa(k.Must("", "topic", "export", "copy"), "topic", "import", "--to", "copy2", "--as", "bob")
+	if records := k.Must(
+		"", "consume", "copy2", "-e",
+	); records != "" ||
+		!strings.Contains(stderr, "needs the right read") {
 		k.Errorf("an import without the right to read sent %q: %s", records, stderr)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/cmd/balsa/internal/clitest"
 	"balsa/server/config"
 )
 
@@ -26,10 +27,10 @@ type verified struct {
 
 func (b *backedUp) verify(flags string, wantCode cli.ExitCode) (v verified) {
 	b.Helper()
-	stdout, stderr, code := balsa(b.T, "",
+	stdout, stderr, code := clitest.Balsa(b.T, "",
 		append(strings.Fields("backup verify -o json "+flags), "--from", b.archive)...)
-	expect(b.T, stdout, stderr, code, wantCode)
-	if decode(b.T, stdout, &v); v.OK != (code == cli.ExitOK) || v.OK != (v.Error == "") {
+	clitest.Expect(b.T, stdout, stderr, code, wantCode)
+	if clitest.Decode(b.T, stdout, &v); v.OK != (code == cli.ExitOK) || v.OK != (v.Error == "") {
 		b.Errorf("exit code %d with %s", code, stdout)
 	}
 	return v
@@ -51,11 +52,11 @@ func stopped(t *testing.T, settings func(*config.Config), work func(*backedUp)) 
 	t.Parallel()
 	b := &backedUp{archive: t.TempDir()}
 	t.Run("node", func(t *testing.T) {
-		b.kafka = newBalsa(t, broker.Topic("ticks", 1),
+		b.Kafka = clitest.NewBalsa(t, broker.Topic("ticks", 1),
 			broker.Settings(func(c *config.Config) { c.ArchiveLocation = b.archive }), broker.Settings(settings))
 		work(b)
 	})
-	b.kafka = &kafka{T: t}
+	b.Kafka = &clitest.Kafka{T: t}
 	return b
 }
 
@@ -64,7 +65,7 @@ func stopped(t *testing.T, settings func(*config.Config), work func(*backedUp)) 
 func (b *backedUp) fillTiered() {
 	b.do("topic create t -c segment.bytes=1MiB -c remote.storage.enable=true -c local.retention.bytes=0")
 	for range 4 {
-		b.produce(&kgo.Record{Topic: "t", Value: noise(600 << 10), Timestamp: time.Now()})
+		b.Produce(&kgo.Record{Topic: "t", Value: clitest.Noise(600 << 10), Timestamp: time.Now()})
 	}
 	for poll := time.Tick(50 * time.Millisecond); !strings.Contains(b.do("topic describe t -o json"),
 		`"local_start_offset": 3`); {
@@ -76,7 +77,7 @@ func TestVerifyForCron(t *testing.T) {
 	b := stopped(t, func(c *config.Config) { c.Backup = true }, func(b *backedUp) {
 		b.awaitBackup()
 		b.fillTiered()
-		b.must("needle\n", "produce", "ticks", "-z", "none")
+		b.Must("needle\n", "produce", "ticks", "-z", "none")
 		b.awaitBackup()
 	})
 	if v := b.verify("--max-age 1h", cli.ExitOK); !v.Complete || !v.Backup || v.Age == nil || v.Segments == 0 {
@@ -100,7 +101,7 @@ func TestVerifyForCron(t *testing.T) {
 	}
 	flipByte(t, objects(t, b.archive, ".segment", "")[0]) // no snapshot names it, and the rounds have its records
 	b.offline("backup verify", cli.ExitFailed, "lost: the archive lacks the offsets 0 to")
-	(&backedUp{b.kafka, t.TempDir()}).offline("backup verify -o json", cli.ExitFailed, `"ok": false`, "is no archive")
+	(&backedUp{b.Kafka, t.TempDir()}).offline("backup verify -o json", cli.ExitFailed, `"ok": false`, "is no archive")
 }
 
 func TestVerifyWithoutABackup(t *testing.T) {
@@ -125,13 +126,15 @@ func TestAStopWithoutTheStoreSaysThatTheBackupLacksRecords(t *testing.T) {
 	var logged bytes.Buffer // read only after the node has stopped
 	b := &backedUp{archive: filepath.Join(t.TempDir(), "archive")}
 	t.Run("node", func(t *testing.T) {
-		b.kafka = newBalsa(t, broker.Topic("ticks", 1), broker.Logger(slog.New(slog.NewTextHandler(&logged, nil))),
-			broker.Settings(func(c *config.Config) { c.ArchiveLocation, c.Backup = b.archive, true }))
+		b.Kafka = clitest.NewBalsa(
+			t, broker.Topic("ticks", 1), broker.Logger(slog.New(slog.NewTextHandler(&logged, nil))),
+			broker.Settings(func(c *config.Config) { c.ArchiveLocation, c.Backup = b.archive, true }),
+		)
 		b.awaitBackup()
 		if err := os.Rename(b.archive, b.archive+"-away"); err != nil {
 			t.Fatal(err)
 		}
-		b.must("late\n", "produce", "ticks")
+		b.Must("late\n", "produce", "ticks")
 	})
 	if _, after, said := strings.Cut(logged.String(), "the backup lacks the newest records"); !said ||
 		strings.Contains(after, "works again") {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"testing"
 )
 
 // The ports of tests are apart from those of the scripts, and below those of outgoing connections.
@@ -51,4 +52,14 @@ func reserve(port int) bool {
 	reserved.marks = append(reserved.marks, mark)
 	l, err := net.Listen("tcp", address)
 	return err == nil && l.Close() == nil
+}
+
+// FreeAddress returns an address on loopback that no other test gets.
+func FreeAddress(t testing.TB) string {
+	t.Helper()
+	ports, err := FreePorts(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprint("127.0.0.1:", ports[0])
 }

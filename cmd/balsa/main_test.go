@@ -1,0 +1,9 @@
+package main
+
+import (
+	"testing"
+
+	"balsa/cmd/balsa/internal/clitest"
+)
+
+func TestMain(m *testing.M) { clitest.Main(m, run, main) }
