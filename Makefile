@@ -7,7 +7,8 @@ VERSION := $(word 2,$(RELEASE)).0+$(shell git rev-list --count $(word 1,$(RELEAS
 COMMIT  := $(shell git describe --always --dirty --exclude='*' 2>/dev/null || echo unknown)
 BINARY  ?= bin/balsa
 # Make sets no compiler flags, so it shares Go's cache with plain go commands.
-GOBUILD := go build -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)"
+COMMANDS := balsa/cmd/balsa/internal/commands
+GOBUILD := go build -ldflags "-s -w -X $(COMMANDS).version=$(VERSION) -X $(COMMANDS).commit=$(COMMIT)"
 TOOL    := go tool -modfile=scripts/tools/go.mod
 # The packages of our module. The target modules lists the other modules.
 PACKAGES := ./...
@@ -103,7 +104,7 @@ TIMEOUT ?= 1h
 # With fewer garbage collections, linking and testing take a fifth less time. The target lint runs vet.
 GOTEST := GOGC=300 go test -vet=off -timeout $(TIMEOUT) -p 4 -parallel 8
 # These take longest, so they start first.
-SLOW := ./raft ./cmd/balsa ./server
+SLOW := ./raft ./cmd/balsa/... ./server
 # For tests of the binary. Go would reuse their results although the binary has changed.
 SUITE := BALSA_BINARY=$(CURDIR)/bin/balsa go test -count 1 -vet=off -timeout 0
 
@@ -112,7 +113,8 @@ test: ## run the unit tests, the random ones with few seeds, and the binary once
 
 e2e: build ## run the end-to-end tests, the commands of the manual, and a program that embeds balsa
 	$(SUITE) -timeout $(TIMEOUT) -tags e2e -short -parallel 4 $(addprefix ./test/,e2e teams rules amqp acl conversation)
-	$(SUITE) -timeout $(TIMEOUT) -tags e2e -parallel 6 -run '^Test(Cut|Remedies|RestoreOfAMQP)' ./cmd/balsa
+	$(SUITE) -timeout $(TIMEOUT) -tags e2e -parallel 6 -run '^Test(Cut|Remedies|RestoreOfAMQP)' \
+		$(addprefix ./cmd/balsa/internal/,commands backupcmd)
 	cd test/embedding && $(GOTEST) ./...
 
 long: build ## run the tests that make test and make e2e shorten, at full length

@@ -16,6 +16,7 @@ import (
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/clitest"
+	"balsa/cmd/balsa/internal/commands"
 	"balsa/cmd/balsa/internal/connect"
 	"balsa/cmd/balsa/internal/recordcmd"
 	"balsa/internal/human"
@@ -67,18 +68,6 @@ func TestArchiveAfterMistakes(t *testing.T) {
 		"create t --archive-after 1h -c local.retention.ms=5": "both set local.retention.ms",
 	} {
 		k.Try("", strings.Fields("topic "+args)...).Fails(want)
-	}
-}
-
-func TestArchiveAfterInConfiguration(t *testing.T) {
-	cfg := config.Default()
-	cfg.DataDir, cfg.ArchiveLocation = t.TempDir(), t.TempDir()
-	initial, err := mergeInitial(nil, []string{"BALSA_TOPICS=orders --archive-after 1h"}, cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := initial.Topics[0].Configs; got["remote.storage.enable"] != "true" || got["local.retention.ms"] != "3600000" {
-		t.Errorf("configs %v", got)
 	}
 }
 
@@ -155,7 +144,7 @@ func testWaitingReaders(t *testing.T, k *clitest.Kafka) {
 			defer cancel()
 			errs := &endOn{end: cancel}
 			std := &cli.Streams{In: strings.NewReader(""), Out: io.Discard, Err: errs}
-			run(ctx, strings.Fields(args+" --brokers "+k.Brokers), std)
+			commands.Run(ctx, strings.Fields(args+" --brokers "+k.Brokers), std)
 			if !strings.Contains(errs.String(), stalled) {
 				t.Error(errs.String())
 			}

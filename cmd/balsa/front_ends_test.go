@@ -16,6 +16,7 @@ import (
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/clitest"
 	"balsa/server/config"
+	"balsa/test/harness"
 )
 
 // frontEnds asks one node the same questions by the commands, the console and the metrics.
@@ -26,7 +27,7 @@ type frontEnds struct {
 
 func openFrontEnds(t *testing.T) *frontEnds {
 	t.Helper()
-	address := clitest.FreeAddress(t)
+	address := harness.FreeAddress(t)
 	k := clitest.NewBalsa(t, broker.Settings(func(c *config.Config) { c.AdminListen = address }))
 	return &frontEnds{k, "http://" + address}
 }

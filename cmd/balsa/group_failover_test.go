@@ -12,6 +12,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/clitest"
+	"balsa/test/harness"
 )
 
 // loseCoordinators makes the brokers know no coordinator for as many lookups as the result counts.
@@ -64,7 +65,7 @@ func TestGroupListOutlivesABroker(t *testing.T) {
 	k.Cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		k.Cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.MetadataResponse)
-		for id, address := range []string{k.Brokers, clitest.FreeAddress(t)} {
+		for id, address := range []string{k.Brokers, harness.FreeAddress(t)} {
 			at := netip.MustParseAddrPort(address)
 			b := kmsg.MetadataResponseBroker{NodeID: int32(id), Host: at.Addr().String(), Port: int32(at.Port())}
 			resp.Brokers = append(resp.Brokers, b)

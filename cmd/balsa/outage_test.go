@@ -13,6 +13,7 @@ import (
 
 	"balsa/cmd/balsa/internal/cli"
 	"balsa/cmd/balsa/internal/clitest"
+	"balsa/cmd/balsa/internal/commands"
 	"balsa/protocol"
 	"balsa/protocol/tagged"
 )
@@ -66,12 +67,8 @@ func TestProduceEndsWhenNothingAnswers(t *testing.T) {
 			}
 			var out clitest.LockedBuffer
 			args := []string{"produce", "t", "--brokers", k.Brokers, "--delivery-timeout=1s", c.flag}
-			code := run(ctx, args, &cli.Streams{In: c.input, Out: &out, Err: &out})
-			clitest.Outcome{
-				t, name, out.String(), code,
-			}.Exits(
-				want, c.want, "from line 1 of standard input on may be stored",
-			)
+			code := commands.Run(ctx, args, &cli.Streams{In: c.input, Out: &out, Err: &out})
+			clitest.Expect(t, "", out.String(), code, want, c.want, "from line 1 of standard input on may be stored")
 		})
 	}
 }

@@ -77,15 +77,15 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
-func TestMainStaysSmall(t *testing.T) {
+func TestPackageCommandsStaysSmall(t *testing.T) {
 	const limit = 7000
 	lines := 0
 	for _, s := range product(t) {
-		if s.pkg == "cmd/balsa" {
+		if s.pkg == "cmd/balsa/internal/commands" {
 			lines += s.lines
 		}
 	}
 	if lines >= limit {
-		t.Errorf("package main has %d lines, want fewer than %d: move commands to cmd/balsa/internal", lines, limit)
+		t.Errorf("package commands has %d lines, want fewer than %d: give some commands a package", lines, limit)
 	}
 }

@@ -16,7 +16,7 @@ var readsErrorTexts = []string{
 	"cmd/balsa/internal/connect/dial_tls.go", "server/platform/store/s3_credentials.go",
 	"protocol/client/operator/probe.go", "protocol/kafkaerr/coordinators.go", "server/kafka/network/security.go",
 	// These only lay out a message, and work with any wording.
-	"cmd/balsa/config_initial.go", "cmd/balsa/internal/queuecmd/schedule_create.go",
+	"cmd/balsa/internal/commands/config_initial.go", "cmd/balsa/internal/queuecmd/schedule_create.go",
 	"protocol/kafkaerr/explained.go",
 }
 
