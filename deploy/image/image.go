@@ -13,6 +13,8 @@ import (
 	"path"
 	"strings"
 	"time"
+
+	"balsa/internal/jsonform"
 )
 
 // user runs the server. Kubernetes wants a number to see that it is not root.
@@ -145,7 +147,7 @@ func (f *folder) copy(source fs.FS, name string) {
 }
 
 func (f *folder) json(value any) []byte {
-	text, err := json.Marshal(value, json.Deterministic(true))
+	text, err := json.Marshal(value, jsonform.Stable)
 	if f.err == nil {
 		f.err = err
 	}

@@ -13,7 +13,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"balsa/internal/textfile"
+	"balsa/internal/jsonform"
 )
 
 // unpack returns the files of an archive by name.
@@ -69,7 +69,7 @@ func TestImageIsComplete(t *testing.T) {
 	}
 	decode := func(text []byte, into any) {
 		t.Helper()
-		if err := json.Unmarshal(text, into, textfile.LenientJSON); err != nil {
+		if err := json.Unmarshal(text, into, jsonform.Lenient); err != nil {
 			t.Fatalf("%v in %s", err, text)
 		}
 	}

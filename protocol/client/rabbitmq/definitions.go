@@ -12,10 +12,10 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"balsa/internal/human"
+	"balsa/internal/jsonform"
 	"balsa/internal/textfile"
 	"balsa/protocol/amqp"
 	"balsa/protocol/rules/routing"
@@ -95,11 +95,11 @@ func readDefinitions(input io.Reader) (d definitions, _ error) {
 	if len(text) > maxBytes {
 		return d, fmt.Errorf("they are larger than %s: export one virtual host at a time", human.Bytes(maxBytes))
 	}
-	err = json.Unmarshal(text, &d, textfile.LenientJSON)
+	err = json.Unmarshal(text, &d, jsonform.Lenient)
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		return d, fmt.Errorf("line %d: %w", 1+bytes.Count(text[:syntax.ByteOffset], []byte("\n")), syntax.Err)
 	}
-	switch wrong := textfile.MistakeOf(err); {
+	switch wrong := jsonform.MistakeOf(err); {
 	case wrong != nil && wrong.Err != nil:
 		return d, wrong.Err
 	case wrong != nil && len(wrong.Path) > 0:
@@ -116,25 +116,10 @@ func readDefinitions(input io.Reader) (d definitions, _ error) {
 // Arguments is a table that is read from an object of JSON. Whole numbers get 64 bits.
 type Arguments amqp.Table
 
-// exactNumbers reads a whole number as an int64, which a float64 would round.
-var exactNumbers = json.WithUnmarshalers(json.UnmarshalFromFunc(func(decoder *jsontext.Decoder, value *any) error {
-	if *value = nil; decoder.PeekKind() != '0' { // an earlier member of the same name must not count
-		return errors.ErrUnsupported
-	}
-	number, err := decoder.ReadValue()
-	if err != nil {
-		return err
-	}
-	if *value, err = strconv.ParseInt(string(number), 10, 64); err != nil {
-		*value, err = strconv.ParseFloat(string(number), 64)
-	}
-	return err
-}))
-
 // UnmarshalJSON implements [json.Unmarshaler].
 func (a *Arguments) UnmarshalJSON(text []byte) error {
-	var value any
-	if err := json.Unmarshal(text, &value, textfile.LenientJSON, exactNumbers); err != nil {
+	value, err := jsonform.ParseExact(text)
+	if err != nil {
 		return err
 	}
 	if list, ok := value.([]any); value == nil || ok && len(list) == 0 { // Erlang's empty table is a list
@@ -142,7 +127,7 @@ func (a *Arguments) UnmarshalJSON(text []byte) error {
 	} else if ok {
 		value = objectOf(list)
 	}
-	value, err := fieldValue(value, 0)
+	value, err = fieldValue(value, 0)
 	table, ok := value.(amqp.Table)
 	if *a = Arguments(table); err == nil && !ok {
 		return errors.New("arguments must be a JSON object")
@@ -172,6 +157,11 @@ func fieldValue(value any, depth int) (_ any, err error) {
 		return nil, fmt.Errorf("arguments are nested %d levels deep, or more", amqp.MaxDepth)
 	}
 	switch v := value.(type) {
+	case jsonform.Number:
+		if n, err := v.Int64(); err == nil {
+			return n, nil
+		}
+		return v.Float64()
 	case []any:
 		for i := 0; i < len(v) && err == nil; i++ {
 			v[i], err = fieldValue(v[i], depth+1)

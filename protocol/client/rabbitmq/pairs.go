@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"balsa/internal/textfile"
+	"balsa/internal/jsonform"
 	"balsa/protocol/amqp"
 )
 
@@ -19,12 +19,12 @@ func ParsePairs(pairs []string) (amqp.Table, error) {
 		if _, twice := fields[name]; !ok || twice {
 			return nil, fmt.Errorf("%q: want NAME=VALUE, each name once", pair)
 		}
-		if fields[name] = value; jsontext.Value(value).IsValid(textfile.LenientJSON) {
+		if fields[name] = value; jsontext.Value(value).IsValid(jsonform.Lenient) {
 			fields[name] = jsontext.Value(value)
 		}
 	}
 	var table Arguments
-	text, err := json.Marshal(fields, textfile.LenientJSON)
+	text, err := json.Marshal(fields, jsonform.Lenient)
 	if err == nil {
 		err = table.UnmarshalJSON(text)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"balsa/internal/human"
-	"balsa/internal/textfile"
+	"balsa/internal/jsonform"
 	"balsa/protocol/amqp"
 	"balsa/protocol/rules/routing"
 )
@@ -180,7 +180,7 @@ func (p *planner) addParameters(d *definitions) error {
 			p.leaveOut("%s", describe(one.Component, one.named))
 		default:
 			inner := policy{named: one.named, operator: true}
-			if err := json.Unmarshal(one.Value, &inner, textfile.LenientJSON); err != nil {
+			if err := json.Unmarshal(one.Value, &inner, jsonform.Lenient); err != nil {
 				return fmt.Errorf("%s: %w", describe("operator policy", one.named), err)
 			}
 			d.Policies = append(d.Policies, inner)

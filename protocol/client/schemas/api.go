@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"balsa/internal/textfile"
+	"balsa/internal/jsonform"
 	"balsa/internal/timers"
 	"balsa/protocol/rules/registering"
 	"balsa/protocol/rules/schemadef"
@@ -78,7 +78,7 @@ func (a *API) call(ctx context.Context, method, target string, in, out any) erro
 func (a *API) attempt(ctx context.Context, method, target string, in, out any) error {
 	var body bytes.Buffer
 	if in != nil {
-		if err := json.MarshalWrite(&body, in, textfile.LenientJSON); err != nil {
+		if err := json.MarshalWrite(&body, in, jsonform.Lenient, jsontext.EscapeForHTML(false)); err != nil {
 			return err
 		}
 	}
@@ -104,7 +104,7 @@ func (a *API) attempt(ctx context.Context, method, target string, in, out any) e
 	if resp.StatusCode/100 != 2 {
 		refusal := &Refusal{Status: resp.StatusCode}
 		// A proxy's page may repeat the credentials.
-		if json.Unmarshal(raw, refusal, textfile.LenientJSON) != nil || refusal.Code == 0 ||
+		if json.Unmarshal(raw, refusal, jsonform.Lenient) != nil || refusal.Code == 0 ||
 			resp.StatusCode == http.StatusUnauthorized {
 			refusal.Message = fmt.Sprint("the schema registry answers ", resp.StatusCode, " ",
 				http.StatusText(resp.StatusCode))
@@ -112,7 +112,7 @@ func (a *API) attempt(ctx context.Context, method, target string, in, out any) e
 		return refusal
 	}
 	if out != nil {
-		if err := json.Unmarshal(raw, out, textfile.LenientJSON); err != nil {
+		if err := json.Unmarshal(raw, out, jsonform.Lenient); err != nil {
 			return fmt.Errorf("the answer to %s is not that of a schema registry: %w", target, schemadef.Brief(err))
 		}
 	}

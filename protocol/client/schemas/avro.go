@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/atype"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/schemadef"
 )
 
@@ -55,7 +56,7 @@ func compileAvro(files []schemadef.Source) (codec, error) {
 }
 
 func compileLinkedAvro(document any) (codec, error) {
-	text, err := json.Marshal(document, json.Deterministic(true))
+	text, err := json.Marshal(document, jsonform.Stable)
 	if err != nil {
 		return nil, err
 	}

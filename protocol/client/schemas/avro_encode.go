@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,6 +18,7 @@ import (
 	"github.com/twmb/avro/atype"
 	"golang.org/x/text/encoding/charmap"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/schemadef"
 )
 
@@ -169,7 +169,7 @@ func (c *avroConverter) union(t *avroType, value any, depth int) (any, error) {
 
 // rounds says whether t is a float or a double that would change the digits of a number.
 func (t *avroType) rounds(value any) bool {
-	number, ok := value.(json.Number)
+	number, ok := value.(jsonform.Number)
 	if !ok || t.Type != atype.Float && t.Type != atype.Double {
 		return false
 	}
@@ -197,7 +197,7 @@ func (t *avroType) integer(value any) (int64, bool) {
 	if isText && t.time().layout != "" {
 		return t.time().parse(text)
 	}
-	number, _ := value.(json.Number)
+	number, _ := value.(jsonform.Number)
 	parts := wholeNumber.FindStringSubmatch(text + string(number))
 	if parts == nil {
 		return 0, false
@@ -218,13 +218,13 @@ func (t *avroType) respells(value any) bool {
 	if t.Type != atype.Int && t.Type != atype.Long {
 		return false
 	}
-	number, _ := value.(json.Number)
+	number, _ := value.(jsonform.Number)
 	return isText && t.time().layout == "" || strings.Contains(string(number), ".")
 }
 
 func avroScalar(t *avroType, value any) (any, bool) {
 	text, isText := value.(string)
-	number, _ := value.(json.Number)
+	number, _ := value.(jsonform.Number)
 	switch t.Type {
 	case atype.Null:
 		return nil, value == nil
@@ -239,7 +239,7 @@ func avroScalar(t *avroType, value any) (any, bool) {
 		return t.integer(value)
 	case atype.Float, atype.Double:
 		if text == "NaN" || text == "Infinity" || text == "-Infinity" || quotedNumber.MatchString(text) {
-			number = json.Number(text)
+			number = jsonform.Number(text)
 		}
 		bits := 64
 		if t.Type == atype.Float {

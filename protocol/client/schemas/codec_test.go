@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 
-	"balsa/internal/textfile"
+	"balsa/internal/jsonform"
 	"balsa/protocol/client/schemas/schemastest"
 	"balsa/protocol/rules/schemadef"
 )
@@ -292,7 +292,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, format uint8, schema string, payload []byte, text string) {
 		s := withSchema(t, sr.SchemaType(format%3), schema)
 		d := s.Decode(t.Context(), framed(2, string(payload)))
-		if d.ValueErr == nil && !jsontext.Value(d.Value).IsValid(textfile.LenientJSON) {
+		if d.ValueErr == nil && !jsontext.Value(d.Value).IsValid(jsonform.Lenient) {
 			t.Errorf("decoded to %q", d.Value)
 		}
 		_, err := write(t, s, "", text)

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/schemadef"
 )
 
@@ -20,7 +21,7 @@ func (c *protobufCodec) withStrictTimes(d protoreflect.MessageDescriptor, text [
 	if value = r.message(d, value); !r.changed {
 		return nil
 	}
-	text, _ = json.Marshal(value, json.Deterministic(true)) // it was JSON before
+	text, _ = json.Marshal(value, jsonform.Stable) // it was JSON before
 	return text
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 
+	"balsa/internal/jsonform"
 	"balsa/internal/safetext"
 )
 
@@ -23,15 +24,9 @@ type Format struct {
 // JSON reports whether the user wants JSON.
 func (o *Format) JSON() bool { return o.Output == "json" }
 
-// jsonOptions are those of all output in JSON. A nil list is null, and a name that is not UTF-8 is printed
-// all the same.
-var jsonOptions = json.JoinOptions(json.Deterministic(true), json.FormatNilSliceAsNull(true),
-	json.FormatNilMapAsNull(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
-	jsontext.EscapeForJS(true), jsontext.PreserveRawStrings(true))
-
 // PrintJSONLine writes one document and a line end, with one Write.
 func PrintJSONLine(w io.Writer, document any, options ...json.Options) error {
-	text, err := json.Marshal(document, append(options, jsonOptions)...)
+	text, err := json.Marshal(document, jsonform.Stable, jsontext.EscapeForHTML(false), json.JoinOptions(options...))
 	if err == nil {
 		_, err = safetext.JSONWriter{W: Verbatim(w)}.Write(append(text, '\n'))
 	}

@@ -28,7 +28,7 @@ import (
 
 	"balsa/broker"
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/textfile"
+	"balsa/internal/jsonform"
 	"balsa/protocol/amqp"
 	"balsa/protocol/client/schemas/schemastest"
 	"balsa/server/auth/clusterca"
@@ -45,7 +45,7 @@ func Noise(n int) []byte {
 // Decode reads the JSON that a command has printed.
 func Decode(t *testing.T, text string, into any) {
 	t.Helper()
-	if err := json.Unmarshal([]byte(text), into, textfile.LenientJSON); err != nil {
+	if err := json.Unmarshal([]byte(text), into, jsonform.Lenient); err != nil {
 		t.Fatalf("%v in %s", err, text)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"balsa/cmd/balsa/internal/cli"
-	"balsa/internal/textfile"
+	"balsa/internal/jsonform"
 	"balsa/protocol/client/operator"
 )
 
@@ -190,7 +190,7 @@ func readReassignment(path string, wanted map[operator.Partition][]int32) error 
 		return cli.Usagef("", "read reassignment: %w", err)
 	}
 	var file reassignmentFile
-	if err := json.Unmarshal(text, &file, textfile.LenientJSON); err != nil {
+	if err := json.Unmarshal(text, &file, jsonform.Lenient); err != nil {
 		return cli.Usagef("it is the format of kafka-reassign-partitions", "read reassignment %s: %w", path, err)
 	}
 	if file.Version != 1 {

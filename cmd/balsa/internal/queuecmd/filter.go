@@ -1,10 +1,10 @@
 package queuecmd
 
 import (
-	"encoding/json/jsontext"
 	"encoding/json/v2"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/jsonform"
 	"balsa/protocol/rules/filter"
 )
 
@@ -36,8 +36,7 @@ func (f *messageFilter) policy() string {
 	if f.On != "" {
 		name = f.On
 	}
-	// Strings cannot fail. The escapes are those of stored filters, with which the text is compared.
-	text, _ := json.Marshal(map[string][]map[string]string{name: {{"pattern": f.Pattern}}},
-		jsontext.AllowInvalidUTF8(true), jsontext.EscapeForHTML(true), jsontext.EscapeForJS(true))
+	policy := map[string][]map[string]string{name: {{"pattern": f.Pattern}}}
+	text, _ := json.Marshal(policy, jsonform.Stable) // strings cannot fail
 	return string(text)
 }

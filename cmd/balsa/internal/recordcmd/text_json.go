@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"balsa/internal/human"
-	"balsa/internal/textfile"
+	"balsa/internal/jsonform"
 	"balsa/protocol/client/schemas"
 )
 
@@ -98,19 +98,6 @@ func (h *givenHeaders) fromObject(decoder *jsontext.Decoder) error {
 	}
 }
 
-// recordOptions refuse unknown fields, and take base64 in several lines, as the tool base64 writes it.
-var recordOptions = json.JoinOptions(textfile.LenientJSON, json.RejectUnknownMembers(true),
-	json.WithUnmarshalers(json.UnmarshalFromFunc(func(decoder *jsontext.Decoder, data *[]byte) error {
-		if decoder.PeekKind() != '"' {
-			return errors.ErrUnsupported
-		}
-		text, err := decoder.ReadToken()
-		if err == nil {
-			*data, err = base64.StdEncoding.DecodeString(text.String())
-		}
-		return err
-	})))
-
 // lineOrigin is the place from which a record was read, and how it was decoded.
 type lineOrigin struct {
 	Topic     string
@@ -123,7 +110,7 @@ type lineOrigin struct {
 // parseJSON reads a line of `balsa consume -o json`. The record has no topic and no partition.
 func parseJSON(line []byte) (*kgo.Record, lineOrigin, error) {
 	var given givenRecord
-	decoder := jsontext.NewDecoder(bytes.NewBuffer(line), recordOptions)
+	decoder := jsontext.NewDecoder(bytes.NewBuffer(line), jsonform.Lenient, json.RejectUnknownMembers(true))
 	if err := json.UnmarshalDecode(decoder, &given); err != nil {
 		return nil, lineOrigin{}, jsonMistake(err)
 	}
@@ -167,7 +154,7 @@ func jsonMistake(err error) error {
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		return fmt.Errorf("not JSON: %w", syntax.Err)
 	}
-	wrong := textfile.MistakeOf(err)
+	wrong := jsonform.MistakeOf(err)
 	switch {
 	case wrong == nil:
 		return err
@@ -190,7 +177,7 @@ func jsonMistake(err error) error {
 // textOfJSON returns the content of a JSON string, nil for null, and other JSON as it is written.
 func textOfJSON(raw jsontext.Value) []byte {
 	var text *string
-	if err := json.Unmarshal(raw, &text, textfile.LenientJSON); err != nil {
+	if err := json.Unmarshal(raw, &text, jsonform.Lenient); err != nil {
 		return raw
 	}
 	if text == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"balsa/cmd/balsa/internal/cli"
+	"balsa/internal/jsonform"
 	"balsa/internal/textfile"
 	"balsa/protocol/client/schemas"
 	"balsa/protocol/rules/registering"
@@ -89,7 +90,7 @@ func formatOf(name string, text []byte) schemadef.Format {
 		return schemadef.Protobuf
 	}
 	var object map[string]any
-	if json.Unmarshal(text, &object, textfile.LenientJSON) != nil {
+	if json.Unmarshal(text, &object, jsonform.Lenient) != nil {
 		return schemadef.Avro // the registry reports mistakes
 	}
 	kind, named := object["type"].(string)

@@ -1,4 +1,4 @@
-package textfile
+package jsonform
 
 import (
 	"encoding/json/jsontext"
@@ -6,11 +6,6 @@ import (
 	"errors"
 	"slices"
 )
-
-// LenientJSON has the options for JSON that people or other programs write. Names match in any case, the
-// last of two equal names counts, and invalid UTF-8 becomes U+FFFD.
-var LenientJSON = json.JoinOptions(
-	json.MatchCaseInsensitiveNames(true), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
 // Mistake describes a value of well-formed JSON that could not be read, without the names of Go's types.
 type Mistake struct {
