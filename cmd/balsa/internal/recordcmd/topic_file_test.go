@@ -138,6 +138,7 @@ func TestImportWarnsOfChangedOffsets(t *testing.T) {
 	transact(k, "t", "first", kgo.TryCommit) // its marker follows the last record
 	exact := k.Must("", "topic", "export", "t")
 	transact(k, "t", "second", kgo.TryCommit)
+	k.Must("", "consume", "t", "--from", "start", "-n", "4") // the markers may follow the commit's answer
 	for name, c := range map[string]struct{ file, want string }{
 		"exact":  {exact, ""},
 		"marker": {k.Must("", "topic", "export", "t"), "offset 2 of partition 1 is now 1"},
