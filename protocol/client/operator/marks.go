@@ -66,7 +66,7 @@ func (m Marks) Words() (words []string) {
 		words = append(words, "compacted")
 	}
 	if m.AMQPQueue != "" {
-		words = append(words, amqpMark(m.AMQPQueue))
+		words = append(words, "for AMQP "+m.AMQPQueue)
 	}
 	if m.Mirror != nil {
 		words = append(words, m.Mirror.String())

@@ -44,13 +44,6 @@ func (n QueueNames) Other(topic string) string {
 	return n.Label(topic)
 }
 
-func amqpMark(label string) string {
-	if label == "" {
-		return ""
-	}
-	return "for AMQP " + label
-}
-
 // Label names a queue in a sentence.
 func (n QueueNames) Label(topic string) string {
 	name := n.Of(topic)

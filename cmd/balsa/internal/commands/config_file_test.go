@@ -19,8 +19,10 @@ func TestConfigFilesAsPeopleHaveThem(t *testing.T) {
 		want func(*config.Config)
 	}{
 		"byte-order mark": {"\ufeffrack: a\n", func(c *config.Config) { c.Rack = "a" }},
-		"UTF-16": {clitest.UTF16LE("rack: Zürich\r\n"),
-			func(c *config.Config) { c.Rack = "Zürich" }},
+		"UTF-16": {
+			clitest.UTF16LE("rack: Zürich\r\n"),
+			func(c *config.Config) { c.Rack = "Zürich" },
+		},
 		"Windows lines":                   {"rack: a\r\nnode-id: 7\r\n", func(c *config.Config) { c.Rack, c.NodeID = "a", 7 }},
 		"names":                           {"Node_ID: 7\nlog.retention.ms: 5\n", func(c *config.Config) { c.NodeID, c.RetentionMs = 7, 5 }},
 		"days":                            {"log-retention-ms: 7d\nshutdown-grace: 1 min\n", func(c *config.Config) { c.RetentionMs, c.ShutdownGrace = 604_800_000, time.Minute }},
