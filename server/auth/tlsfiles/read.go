@@ -158,8 +158,6 @@ func formatOf(text []byte, file string) string {
 	case bytes.HasPrefix(text, []byte{0xfe, 0xed, 0xfe, 0xed}):
 		return fmt.Sprintf(": it is a Java key store; convert it with keytool -importkeystore -srckeystore %s -destkeystore NEW.p12, "+
 			"then openssl pkcs12 -in NEW.p12 -nodes -out NEW.pem", file)
-	case bytes.HasPrefix(text, []byte{0xff, 0xfe}), bytes.HasPrefix(text, []byte{0xfe, 0xff}):
-		return ": it is UTF-16; save it as UTF-8"
 	case text[0] == 0x30:
 		return fmt.Sprintf(": it is binary; convert it with openssl x509 -in %s -out NEW.pem, or a key store with openssl pkcs12 -in %s -nodes -out NEW.pem",
 			file, file)

@@ -76,7 +76,6 @@ func TestMistakes(t *testing.T) {
 		"empty":            {nil, key, "cert has no PEM block such as -----BEGIN CERTIFICATE-----: it is empty"},
 		"Java":             {[]byte{0xfe, 0xed, 0xfe, 0xed, 0, 0}, key, "Java key store; convert it with keytool"},
 		"DER":              {[]byte{0x30, 0x82, 1, 1}, key, "it is binary; convert it with openssl x509"},
-		"UTF-16":           {[]byte{0xff, 0xfe, '-', 0}, key, "save it as UTF-8"},
 		"damaged":          {pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("x")}), key, "certificate 1 in"},
 		"damaged key":      {cert, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte("x")}), "the private key in"},
 		"of SSH":           {cert, pem.EncodeToMemory(&pem.Block{Type: "OPENSSH PRIVATE KEY", Bytes: []byte("x")}), "is a key of OpenSSH"},
