@@ -36,7 +36,7 @@ type Search struct {
 }
 
 // ErrNoStates means that a Search has a State, and that a broker does not tell states.
-var ErrNoStates = errors.New("a broker does not tell the states of messages: it is Kafka, or an earlier balsa")
+var ErrNoStates = errors.New("a broker does not tell the states of messages, as with Apache Kafka")
 
 // Inspector applies a Search to records that the caller reads from one topic. It asks the leaders
 // for the states of many records at once, so it works best in the order of the offsets. It is not
