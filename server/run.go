@@ -176,10 +176,8 @@ func (s *Server) serve(ctx, background context.Context, asked <-chan struct{}) e
 	if !s.members.AwaitOwnCluster(starting, asked) {
 		return nil
 	}
-	if err := s.controller.RaiseFloor(starting); err != nil && starting.Err() == nil {
-		s.logger.Warn("the feature levels rise when all nodes are up, or the controller is upgraded", "err", err)
-	}
-	if err := s.followSettings(starting); err != nil {
+	await(starting, s.controller.Upgraded()) // so that no client sees the old levels
+	if err := s.followSettings(); err != nil {
 		return err
 	}
 	if err := s.keepMore(starting); err != nil || starting.Err() != nil {

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -47,10 +46,7 @@ func (s *Server) joinsWith(ofCluster metadata.Settings) bool {
 }
 
 // followSettings compares this node's settings with those of the cluster, once the node is registered.
-func (s *Server) followSettings(ctx context.Context) error {
-	if s.Controller() == s.node {
-		await(ctx, s.controller.Upgraded()) // a single node lets no client see the old levels
-	}
+func (s *Server) followSettings() error {
 	image := s.Image()
 	err := s.protections.Start(image)
 	if errors.Is(err, protection.ErrChanged) || errors.Is(err, protection.ErrUndecided) {

@@ -135,6 +135,10 @@ func (img *Image) MissingFloor() (missing []FeatureSet) {
 	return missing
 }
 
+// plainPrefixes reports whether a controller of the last release would give a new virtual host no hash. Until
+// the floor is raised, this node must check the rights on the name that this controller stores.
+func (img *Image) plainPrefixes() bool { return img.Feature("queue.version") < 7 }
+
 // Process is what a running node of this release tells the controller about itself.
 type Process struct {
 	Incarnation  [16]byte

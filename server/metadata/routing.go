@@ -71,7 +71,7 @@ func (r *Resolver) Routing(img *Image) routing.State {
 	restored := func(topic string) bool { return img.Topic(topic).Configs[ConfigRestore] != "" }
 	return routing.State{
 		Topology: img.Routing, Version: img.Version, Kind: kind, Config: config, Denied: denied, Restored: restored,
-		Granted: granted,
+		Granted: granted, PlainPrefixes: img.plainPrefixes(),
 	}
 }
 

@@ -19,12 +19,12 @@ type Remains struct {
 	Group raft.GroupID `json:"group"`
 	End   log.Offset   `json:"end"`
 	// LastRecord is the timestamp of the last record in ms, or 0 if it is unknown.
-	LastRecord int64 `json:"last_record,omitempty"`
+	LastRecord int64 `json:"last_record,omitzero"`
 	// RecordEpoch is the leader epoch of the last record, or 0 if it is unknown.
-	RecordEpoch log.Epoch `json:"record_epoch,omitempty"`
+	RecordEpoch log.Epoch `json:"record_epoch,omitzero"`
 	// Unreadable is the reason why the log cannot be opened. Damaged says that it never can.
 	Unreadable string `json:"unreadable,omitempty"`
-	Damaged    bool   `json:"damaged,omitempty"`
+	Damaged    bool   `json:"damaged,omitzero"`
 }
 
 // HasEntries reports whether there is a log with entries. r may be nil.

@@ -62,20 +62,20 @@ func TestRollingUpgradeOfAnOldCluster(t *testing.T) {
 	}
 }
 
-// A controller of the last release raises no level while a node is down. The upgrade must go on all the same.
+// A controller of the last release raises no level while a node is down. The upgraded node must serve all the
+// same, and ask again when that node is back.
 func TestUpgradeWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
-	last, binary := build(t, lastVersion(t)), current(t)
-	m := newMistake(t, last.binary)
-	u, down := &upgrade{m.Fixture, last, binary}, m.Cluster.Nodes[2]
+	first, last, binary := build(t, "0.5"), build(t, lastVersion(t)), current(t)
+	m := newMistake(t, first.binary)
+	replaceAll(m.Fixture, last.binary)
+	u, upgraded, down := &upgrade{m.Fixture, last, binary}, m.Cluster.Nodes[0], m.Cluster.Nodes[2]
 	stop(m.Fixture, down)
-	for _, node := range []*harness.Node{m.Cluster.Nodes[1], m.Cluster.Nodes[0]} {
-		replace(m.Fixture, node, binary)
-		m.write(node.Address)
-	}
-	replace(m.Fixture, down, binary)
+	replace(m.Fixture, upgraded, binary)
+	m.write(upgraded.Address)
+	m.Must(m.Cluster.Restore(m.Within(timeout), down))
+	u.awaitLevels(true)
 	m.checkWhole(binary)
-	u.awaitLevels(false)
 }
 
 // underLoad lets operate restart nodes. Meanwhile clients write, also in transactions, a consumer group

@@ -75,6 +75,8 @@ type State struct {
 	Denied func(prefix string) []string
 	// Granted says whether an ACL allows something on a prefix. It may be nil.
 	Granted func(prefix string) bool
+	// PlainPrefixes keeps Name.Hashed from new virtual hosts, beside a controller of the last release.
+	PlainPrefixes bool
 	// Matching sums up the time that the operations of one request spend on patterns. It may be nil.
 	Matching *time.Duration
 	deleted  *Policy // the policy that the operation deletes, or nil

@@ -35,7 +35,7 @@ func (s State) Resolve(vhost, name string) Name {
 	if stored, ok := s.storedName(vhost, name); ok {
 		return stored
 	}
-	n.Hashed = s.Kind(n.Topic()) == NoTopic // `balsa queue create` stores no entry
+	n.Hashed = !s.PlainPrefixes && s.Kind(n.Topic()) == NoTopic // `balsa queue create` stores no entry
 	return n
 }
 

@@ -47,12 +47,10 @@ func TestPrefixCoversOnlyItsVHost(t *testing.T) {
 
 func TestStoredVHostKeepsItsPrefix(t *testing.T) {
 	w := newWorld(t)
-	for _, stored := range []*Queue{
-		queueIn("shop", "a"), queueIn("shop--eu", "a"), queueIn("склад", "a"), queueIn("касса", "a"),
-	} {
-		w.Topology = w.Apply(Change{Entry: stored}) // without a hash
-	}
-	w.do(Declare, queueIn("/", "shop--x"))
+	w.PlainPrefixes = true
+	w.do(Declare, queueIn("shop", "a"), queueIn("shop--eu", "a"), queueIn("склад", "a"), queueIn("касса", "a"),
+		queueIn("/", "shop--x"))
+	w.PlainPrefixes = false
 	w.do(Declare, queueIn("склад", "b"), queueIn("товар", "b"), queueIn("/shop", "b"))
 	var topics []string
 	for q := range w.Queues() {

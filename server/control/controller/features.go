@@ -15,10 +15,10 @@ import (
 	"balsa/server/node/peer"
 )
 
-// RaiseFloor gives the cluster the feature levels that all code of this release assumes. Call it before the
-// node serves. A controller of the last release refuses while a node is down. This node may serve all the
-// same, because that release reads all that it writes.
-func (c *Controller) RaiseFloor(ctx context.Context) error {
+// raiseFloor gives the cluster the feature levels that all code of this release assumes. Every node tries
+// that before it serves. A controller of the last release refuses while a node is down. This node then serves
+// all the same, because that release reads all that it writes.
+func (c *Controller) raiseFloor(ctx context.Context) error {
 	for _, missing := range c.Machine.Image().MissingFloor() {
 		if err := c.Raise(ctx, missing); err != nil {
 			return err

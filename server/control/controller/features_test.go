@@ -1,12 +1,14 @@
 package controller
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"balsa/raft"
 	"balsa/server/metadata"
 )
 
@@ -31,14 +33,27 @@ func (f *fakeCluster) lowerLevels() {
 	}
 }
 
-// A starting node need not be the controller to raise the floor.
-func TestRaiseFloor(t *testing.T) {
+// A controller of the last release raises nothing by itself, and refuses while a node is down.
+func TestEveryNodeAsksForTheFloor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := serving(t, 3)
 		f.lowerLevels()
-		f.hung[3] = true
-		if err := f.node(2).RaiseFloor(t.Context()); err != nil || f.node(2).Machine.Image().MissingFloor() != nil {
-			t.Errorf("while a node hangs: %v, with the features %v", err, f.node(2).Machine.Image().Features)
+		var refuses atomic.Bool
+		refuses.Store(true)
+		f.onPropose = func(raft.NodeID) (err error, commit bool) {
+			if refuses.Load() {
+				return raft.ErrNotLeader, false
+			}
+			return nil, true
+		}
+		go f.node(2).Run(t.Context())
+		if <-f.node(2).Upgraded(); f.node(2).Machine.Image().MissingFloor() == nil {
+			t.Fatal("the levels have risen: the test proves nothing")
+		}
+		refuses.Store(false)
+		time.Sleep(2 * upgradeInterval)
+		if missing := f.node(2).Machine.Image().MissingFloor(); missing != nil {
+			t.Errorf("the cluster lacks %v", missing)
 		}
 	})
 }

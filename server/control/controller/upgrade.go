@@ -16,10 +16,10 @@ import (
 const upgradeInterval = 30 * time.Second
 
 // Upgraded returns a channel that is closed when the cluster has all levels, or when this node has tried to
-// raise them as the controller.
+// raise them.
 func (c *Controller) Upgraded() <-chan struct{} { return c.upgraded }
 
-// upgrade raises the feature levels while this node leads. It returns when the cluster has all, or ctx ends.
+// upgrade raises the feature levels. It returns when the cluster has all, or ctx ends.
 func (c *Controller) upgrade(ctx context.Context) {
 	tried := func() { c.upgrading.Do(func() { close(c.upgraded) }) }
 	defer tried()
@@ -31,8 +31,12 @@ func (c *Controller) upgrade(ctx context.Context) {
 		if len(img.MissingFloor()) == 0 && img.Remembers() {
 			return
 		}
-		if l.Leader == c.Broker.ID && l.Ready && !maps.EqualFunc(img.Brokers, asked, sameProcess) {
-			if err := c.raiseLevels(ctx, img); err != nil && ctx.Err() == nil {
+		if !maps.EqualFunc(img.Brokers, asked, sameProcess) {
+			err := c.raiseFloor(ctx)
+			if err == nil && l.Leader == c.Broker.ID && l.Ready {
+				err = c.raiseRelease(ctx, img)
+			}
+			if err != nil && ctx.Err() == nil {
 				c.Logger.Warn("could not raise the feature levels, trying again", "err", err)
 			}
 			asked, again = img.Brokers, time.After(upgradeInterval)
@@ -49,11 +53,8 @@ func (c *Controller) upgrade(ctx context.Context) {
 	}
 }
 
-// raiseLevels raises the cluster to the floor, and then to the level of this release if all nodes agree.
-func (c *Controller) raiseLevels(ctx context.Context, img *metadata.Image) error {
-	if err := c.RaiseFloor(ctx); err != nil {
-		return err
-	}
+// raiseRelease raises the cluster to the level of this release if all nodes agree.
+func (c *Controller) raiseRelease(ctx context.Context, img *metadata.Image) error {
 	processes, raised := c.askProcesses(ctx, img), false
 	err := c.change(ctx, func(img *metadata.Image) []metadata.Record {
 		records := c.Decider.Upgrade(img, processes)

@@ -34,22 +34,22 @@ type identity struct {
 	// Joining is set in a new directory while its node joins a cluster and does not have the
 	// metadata yet. The cluster may know the node from before its disk was lost, so all its
 	// replicas have to join their groups anew.
-	Joining bool `json:"joining,omitempty"`
+	Joining bool `json:"joining,omitzero"`
 	// Founding is a random token while a new directory waits for the other founders. Afterwards Founders has
 	// their tokens. See founding.go.
 	Founding string `json:"founding,omitempty"`
 	Founders tokens `json:"founders,omitempty"`
 	// Unasked says that the node has begun to join without the operator's consent. It is only read.
-	Unasked bool `json:"unasked,omitempty"`
+	Unasked bool `json:"unasked,omitzero"`
 	// Rejoin is set from the operator's consent to give a refused directory up until it is a joiner's.
-	Rejoin *rejoinOrder `json:"rolled_back,omitempty"`
+	Rejoin *rejoinOrder `json:"rolled_back,omitzero"`
 	// LastStart says whether the node had --join when it last started. It may be empty.
 	LastStart string `json:"last_start,omitempty"`
 	// ClusterID is empty until the node is registered for the first time. A stored identity
 	// without it gets it at the next start.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// FromBackup says that a restore has made the directory.
-	FromBackup bool `json:"from_backup,omitempty"`
+	FromBackup bool `json:"from_backup,omitzero"`
 	// SkippedFor is the archive because of which the node joins in place of a restore. It is set until the
 	// node has joined. See JoinInstead.
 	SkippedFor string `json:"restore_skipped_for,omitempty"`

@@ -17,7 +17,7 @@ import (
 type rejoinOrder struct {
 	// DropMetadata is set if the node's metadata may have entries that the cluster's never had. Otherwise that
 	// log is a prefix of the cluster's, and may be needed for a recovery.
-	DropMetadata bool `json:"drop_metadata,omitempty"`
+	DropMetadata bool `json:"drop_metadata,omitzero"`
 }
 
 // mayRejoin reports whether the node gives its refused data directory up without `balsa cluster recover`.
