@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -47,17 +48,18 @@ func TestIdleSQSPollsDoNothing(t *testing.T) {
 	}
 	// The polls may still arrive in the first periods. One period without much work is enough.
 	const period, periods = 2 * time.Second, 5
-	calls := polls
-	for i := 0; i < periods && calls >= polls; i++ {
-		tracers := trace(t, c)
+	// A packet costs three calls: a write, a read, and a read that finds no more. Heartbeats cost about
+	// 500 in a period. One question and answer for each poll would cost 3,600.
+	const limit = 900
+	calls := limit
+	for i := 0; i < periods && calls >= limit; i++ {
+		before := readsAndWrites(t, c)
 		<-time.After(period) // the observed period; there is nothing to wait for
-		calls = 0
-		for _, tr := range tracers {
-			calls += len(tr.stop(t))
-		}
+		calls = readsAndWrites(t, c) - before
+		t.Logf("%d reads and writes in %v", calls, period)
 	}
-	if calls >= polls {
-		t.Errorf("the nodes make %d system calls in %v while %d polls wait", calls, period, polls)
+	if calls >= limit {
+		t.Errorf("the nodes make %d reads and writes in %v while %d polls wait", calls, period, polls)
 	}
 	for i := range polls {
 		ask(i, "SendMessage", `{"QueueUrl":"idle","MessageBody":"x"}`)
@@ -66,4 +68,19 @@ func TestIdleSQSPollsDoNothing(t *testing.T) {
 	if served.Load() != polls {
 		t.Errorf("%d of %d polls got a message", served.Load(), polls)
 	}
+}
+
+// readsAndWrites returns how many system calls of the nodes have read or written, sockets included.
+// It asks the kernel's counters: strace would stall a node that accepts hundreds of connections.
+func readsAndWrites(t *testing.T, c *harness.Cluster) (calls int) {
+	t.Helper()
+	for _, n := range c.Nodes {
+		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", n.PID()))
+		must(t, err)
+		var bytes, reads, writes int
+		_, err = fmt.Sscanf(string(counters), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d", &bytes, &bytes, &reads, &writes)
+		must(t, err)
+		calls += reads + writes
+	}
+	return calls
 }
