@@ -2,7 +2,6 @@ package server
 
 import (
 	"net"
-	"net/http"
 	"net/netip"
 	"strings"
 
@@ -24,22 +23,9 @@ func (s *Server) guide(l *clientListener) {
 		Listener: l.Name, Host: e.Host, Port: e.Port, Guessed: guessed,
 		Neighbour: s.platform.Neighbour, Ready: s.stage.ready, Logger: s.logger,
 	})
-	for i, socket := range l.sockets {
-		if guessed {
-			l.sockets[i] = guidedSocket{socket, l.guide}
-		}
+	if guessed {
+		l.security.AnswerHTTP = l.guide.Answer
 	}
-}
-
-// guidedSocket is a socket for Kafka clients that also answers the HTTP requests of a Guide.
-type guidedSocket struct {
-	net.Listener
-	guide *advertise.Guide
-}
-
-// AnswerHTTP is called by package network.
-func (g guidedSocket) AnswerHTTP(client netip.Addr, r *http.Request) (status int, text string, ok bool) {
-	return g.guide.Answer(client, r)
 }
 
 // ownAddress returns handler.Broker.OwnAddress: nil, unless this node's address depends on the client.

@@ -6,14 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/netip"
 	"time"
 )
-
-// httpAnswerer is a socket that answers some HTTP requests, although it is meant for Kafka's protocol.
-type httpAnswerer interface {
-	AnswerHTTP(client netip.Addr, r *http.Request) (status int, text string, ok bool)
-}
 
 const (
 	maxHTTPRequest = 8 << 10
@@ -23,7 +17,7 @@ const (
 // answerHTTP answers the HTTP request with which the connection began. It returns false if there was
 // none, or if the socket has no answer.
 func (c *conn) answerHTTP() bool {
-	if c.http == nil || c.security.http == nil || c.socket.SetDeadline(time.Now().Add(httpTimeout)) != nil {
+	if c.http == nil || c.security.AnswerHTTP == nil || c.socket.SetDeadline(time.Now().Add(httpTimeout)) != nil {
 		return false
 	}
 	head := io.LimitReader(io.MultiReader(bytes.NewReader(c.http), c.socket), maxHTTPRequest)
@@ -31,7 +25,7 @@ func (c *conn) answerHTTP() bool {
 	if err != nil {
 		return false
 	}
-	status, text, ok := c.security.http.AnswerHTTP(clientAddress(c.socket.RemoteAddr()), request)
+	status, text, ok := c.security.AnswerHTTP(clientAddress(c.socket.RemoteAddr()), request)
 	if ok {
 		_, _ = fmt.Fprintf(c.socket, // the client asks again if the answer is lost
 			"HTTP/1.1 %d %s\r\nContent-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s\n",

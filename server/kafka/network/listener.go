@@ -180,7 +180,6 @@ func (l *Listener) Serve(ln net.Listener, security Security) error {
 	if !l.track(ln) {
 		return ln.Close()
 	}
-	security.http, _ = ln.(httpAnswerer)
 	var pause time.Duration
 	refusing := ""
 	for {

@@ -7,6 +7,8 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/netip"
 	"os"
 	"strings"
 
@@ -26,8 +28,8 @@ type Security struct {
 	Mechanisms []string // of SASL; nil: clients need not authenticate with it
 	// Protocol serves the connections, and authenticates their clients. Nil: they speak Kafka's.
 	Protocol func(*netio.Accepted)
-
-	http httpAnswerer // the socket, if it is one
+	// AnswerHTTP answers the HTTP requests that arrive in place of Kafka's. Nil, or ok false: no answer.
+	AnswerHTTP func(client netip.Addr, r *http.Request) (status int, text string, ok bool)
 }
 
 // authenticates reports whether clients have to do something before they may send requests.
