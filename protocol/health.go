@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/internal/jsonform"
 	"balsa/protocol/tagged"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Health is a broker's report about itself in tagged.Health. Zero means that a number is not known.

@@ -4,10 +4,10 @@ import (
 	"encoding/json/v2"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"balsa/internal/jsonform"
 	"balsa/protocol/tagged"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // OwnerProblem is a group that reads a topic without an owner, or whose owner has lost a right.

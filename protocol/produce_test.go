@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"testing"
 
-	"balsa/protocol/tagged"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/tagged"
 )
 
 // produced returns a response in which every kind of field occurs.

@@ -3,9 +3,9 @@ package protocol
 import (
 	"encoding/binary"
 
-	"balsa/protocol/tagged"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/tagged"
 )
 
 // ShareFetchResponse is a ShareFetch response without its records, like FetchResponse.

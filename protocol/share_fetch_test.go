@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"balsa/protocol/tagged"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/tagged"
 )
 
 // randomShareFetch returns the same random response as ShareFetchResponse and as kmsg's type, and

@@ -6,9 +6,9 @@ import (
 	"math"
 	"time"
 
-	"balsa/protocol/tagged"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/tagged"
 )
 
 // SetMillisTag adds a tagged field with a duration of at most 24 days, in milliseconds.

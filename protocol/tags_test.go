@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"balsa/protocol/tagged"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/tagged"
 )
 
 func TestMillisTag(t *testing.T) {

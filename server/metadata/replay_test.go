@@ -79,8 +79,8 @@ func same(t *testing.T, step int, got, want *Image) {
 // sane checks conditions that hold for every image.
 func sane(t *testing.T, img *Image) {
 	t.Helper()
-	if img.TopicCount() != img.TopicCount() {
-		t.Fatalf("%d topics by name and %d by id", img.TopicCount(), img.TopicCount())
+	if img.topics.byName.Len() != img.TopicCount() {
+		t.Fatalf("%d topics by name and %d by id", img.topics.byName.Len(), img.TopicCount())
 	}
 	for name, topic := range img.TopicsByName() {
 		if topic.Name != name || img.TopicByID(topic.ID) != topic || len(topic.Partitions) == 0 {

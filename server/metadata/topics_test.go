@@ -278,7 +278,7 @@ func TestDeleteTopics(t *testing.T) {
 				t.Errorf("%s, topic %d: deleted %q with id %v, want both", tc.what, i, text(r.Topic), r.TopicID)
 			}
 		}
-		if w.image.TopicCount() != tc.left+1 || w.image.TopicCount() != tc.left+1 {
+		if w.image.topics.byName.Len() != tc.left+1 || w.image.TopicCount() != tc.left+1 {
 			t.Errorf("%s: %d topics are left, want %d", tc.what, w.image.TopicCount()-1, tc.left)
 		}
 	}

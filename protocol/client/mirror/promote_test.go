@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"balsa/protocol/rules/mirroring"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/rules/mirroring"
 )
 
 var execute = PromoteOptions{Execute: true, Quiet: time.Second, Wait: 20 * time.Second}

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strconv"
 
-	"balsa/raft/internal/boltfile"
-
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	hraft "github.com/hashicorp/raft"
+
+	"balsa/raft/internal/boltfile"
 )
 
 // bbolt has no checksums for its values, so the store adds its own. An entry has one in its Extensions. A term

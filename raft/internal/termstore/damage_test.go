@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/bbolt"
+
 	"balsa/raft/internal/boltfile"
 	"balsa/raft/internal/directory"
 	"balsa/raft/internal/filetest"
 	"balsa/raft/internal/library"
-
-	"go.etcd.io/bbolt"
 )
 
 var currentTerm = []byte(library.CurrentTermKey)

@@ -56,9 +56,9 @@ type restoredLogs struct {
 	all     []*rebuilt
 	byGroup map[*backup.Group]*rebuilt
 	tiered  map[metadata.TopicID]bool // see backup.Plan.WereTiered
-	commits *commits                 // of all partitions in the plan, after replay
-	expiry  *backup.Expiry           // refuses the restore after the first pass; may be nil
-	rename  string                   // the new name of the only topic; empty: all keep their names
+	commits *commits                  // of all partitions in the plan, after replay
+	expiry  *backup.Expiry            // refuses the restore after the first pass; may be nil
+	rename  string                    // the new name of the only topic; empty: all keep their names
 }
 
 // rebuilt is one of them.

@@ -29,7 +29,7 @@ var (
 // Safe for concurrent use.
 type Logins struct {
 	mu     sync.Mutex
-	image  *metadata.Image            // the latest one, which requests may not see yet; guarded by mu
+	image  *metadata.Image           // the latest one, which requests may not see yet; guarded by mu
 	users  map[string]*lifetime      // of the passwords, all of image; guarded by mu
 	tokens map[string]*tokenLifetime // those that a front end has asked for; guarded by mu
 }

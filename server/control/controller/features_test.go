@@ -6,21 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"balsa/raft"
 	"balsa/server/metadata"
 )
-
-func createACL(principal string) *kmsg.CreateACLsRequest {
-	req := kmsg.NewPtrCreateACLsRequest()
-	req.Version = 3
-	c := kmsg.NewCreateACLsRequestCreation()
-	c.ResourceType, c.ResourcePatternType, c.ResourceName = kmsg.ACLResourceTypeTopic, kmsg.ACLResourcePatternTypeLiteral, "t"
-	c.Principal, c.Host, c.Operation, c.PermissionType = principal, "*", kmsg.ACLOperationRead, kmsg.ACLPermissionTypeAllow
-	req.Creations = append(req.Creations, c)
-	return req
-}
 
 // lowerLevels gives the cluster the features of one that nobody has ever upgraded.
 func (f *fakeCluster) lowerLevels() {

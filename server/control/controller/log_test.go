@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"balsa/protocol/acl"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"balsa/protocol/acl"
 )
 
 func TestControllerLogsItsElectionAndDeletedTopics(t *testing.T) {

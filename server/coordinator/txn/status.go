@@ -4,6 +4,7 @@ package txn
 // change one.
 type Status uint8
 
+// The states.
 const (
 	Empty          Status = 0 // has a producer id, but had no transaction with it yet
 	Ongoing        Status = 1

@@ -126,8 +126,11 @@ func TestProduceByID(t *testing.T) {
 	for _, test := range []struct {
 		id   metadata.TopicID
 		want int16
-	}{{idT, 0}, {metadata.TopicID{9}, kerr.UnknownTopicID.Code},
-		{metadata.CoordinatorTopic, kerr.UnknownTopicID.Code}} {
+	}{
+		{idT, 0},
+		{metadata.TopicID{9}, kerr.UnknownTopicID.Code},
+		{metadata.CoordinatorTopic, kerr.UnknownTopicID.Code},
+	} {
 		resp := ask[*kmsg.ProduceResponse](w, produceTo(13, "", test.id, 0))
 		if got := resp.Topics[0]; got.TopicID != test.id || got.Partitions[0].ErrorCode != test.want {
 			t.Errorf("%v: %+v", test.id, got)

@@ -148,9 +148,6 @@ type Counts struct {
 	Decided   int64 // Acknowledged or Archived, but above an undecided offset
 }
 
-// waiting returns the number of Available records, delayed ones included.
-func (c Counts) waiting() int64 { return c.Available + c.Delayed }
-
 func (c *Counts) add(r Run, n int64) {
 	switch {
 	case r.ready():
