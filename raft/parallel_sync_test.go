@@ -183,9 +183,12 @@ func testPowerCut(t *testing.T, journaled bool) {
 		leader = c.startWithout(leader)
 		var mu sync.Mutex
 		var writers sync.WaitGroup
-		stop := make(chan struct{})
+		stop, due := make(chan struct{}), make(chan struct{})
+		cutNow := sync.OnceFunc(func() { close(due) })
+		cutAt := len(acknowledged) + 20 + random.IntN(60)
 		for w := range 4 {
 			writers.Go(func() {
+				defer cutNow() // if the leader has lost its place
 				for i := 0; ; i++ {
 					value := fmt.Sprintf("%d-%d-%d", round, w, i)
 					if err := proposeValue(leader, value).Wait(context.Background()); err != nil {
@@ -197,11 +200,14 @@ func testPowerCut(t *testing.T, journaled bool) {
 					default:
 						acknowledged = append(acknowledged, value)
 					}
+					if len(acknowledged) >= cutAt {
+						cutNow()
+					}
 					mu.Unlock()
 				}
 			})
 		}
-		time.Sleep(time.Duration(20+random.IntN(60)) * time.Millisecond) // the load runs for this long
+		<-due
 		mu.Lock()
 		close(stop) // later acknowledgements reach no client
 		for i := range disks {
