@@ -78,7 +78,8 @@ func readsAndWrites(t *testing.T, c *harness.Cluster) (calls int) {
 		counters, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", n.PID()))
 		must(t, err)
 		var bytes, reads, writes int
-		_, err = fmt.Sscanf(string(counters), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d", &bytes, &bytes, &reads, &writes)
+		const form = "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d"
+		_, err = fmt.Sscanf(string(counters), form, &bytes, &bytes, &reads, &writes)
 		must(t, err)
 		calls += reads + writes
 	}

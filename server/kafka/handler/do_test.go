@@ -131,7 +131,8 @@ func TestDoLeavesTheRequestAlone(t *testing.T) {
 // The quota of a user counts for its requests, whatever its client id.
 func TestQuotaOfAUser(t *testing.T) {
 	w := newWorld(t)
-	w.image.Quotas[metadata.QuotaEntity{User: metadata.QuotaName{Match: metadata.QuotaNamed, Name: "alice"}}] = map[string]float64{
+	entity := metadata.QuotaEntity{User: metadata.QuotaName{Match: metadata.QuotaNamed, Name: "alice"}}
+	w.image.Quotas[entity] = map[string]float64{
 		metadata.QuotaProduceRate: 1,
 	}
 	for _, test := range []struct {
