@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -191,10 +192,20 @@ func TestRecoveryOfOnePartition(t *testing.T) {
 func TestTwoOfFiveNodesRecover(t *testing.T) {
 	t.Parallel()
 	c := start(t, 5)
-	for topic, replicas := range map[string][]int32{"scans": {1, 2, 3, 4, 5}, "gone": {5}} {
-		createTopic(t, c, topic, 1)
-		reassign(t, c, admin(t, c), topic, replicas...)
+	createTopic(t, c, "scans", 1)
+	inSync(t, c, "scans", 1, 2, 3, 4, 5)
+	// It is created on node 5. If it moved there, the recovery could find a copy that a survivor has not deleted yet.
+	gone := kmsg.CreateTopicsRequestTopic{
+		Topic: "gone", NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{5}}},
 	}
+	create := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{gone}}
+	cl := client(t, c)
+	must(t, kerr.ErrorForCode(request[*kmsg.CreateTopicsResponse](t, cl, create).Topics[0].ErrorCode))
+	eventually(t, "node 2, which stays up, knows the topic", func() bool {
+		replicas, _ := replicasSeenBy(t, cl, 2, "gone")
+		return len(replicas) == 1
+	})
 	must(t, errors.Join(c.Nodes[0].Kill(), c.Nodes[2].Kill()))
 	produce(t, client(t, c), "scans", "a")
 	must(t, errors.Join(c.Nodes[3].Kill(), c.Nodes[4].Kill(), c.Nodes[0].Start()))
