@@ -143,7 +143,7 @@ func (a *Archiver) confirm(w *workers, reports []*backup.Report, all leases) {
 		expired := next.point - retention.Keep().Milliseconds()
 		a.lease.Publish(endsGap || needed, func(p *lease.Progress) {
 			p.Forget(expired)
-			p.Confirm(next.point)
+			p.Confirm(next.point, time.Now())
 		})
 	}
 }

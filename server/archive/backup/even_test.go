@@ -38,13 +38,13 @@ func newPair(t *testing.T) *pair {
 }
 
 func (f *pair) confirm(point int64) {
-	f.lease.Publish(true, func(p *lease.Progress) { p.Confirm(point) })
+	f.lease.Publish(true, func(p *lease.Progress) { p.Confirm(point, time.Now()) })
 }
 
 // setOtherLease writes the lease of node 2, which has confirmed only the first round.
 func (f *pair) setOtherLease(released bool, change func(*lease.Progress)) {
 	p := lease.Progress{Last: f.even}
-	p.Confirm(f.even)
+	p.Confirm(f.even, time.Now())
 	change(&p)
 	f.setLease(lease.Lease{Claim: f.claim, Node: 2, Released: released, Backup: &p})
 }

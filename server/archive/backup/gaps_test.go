@@ -13,7 +13,7 @@ func TestATimeThatNoNodeHasConfirmedIsInAGap(t *testing.T) {
 	confirm := func(rounds int) (last int64) {
 		for range rounds {
 			last = f.round()
-			f.lease.Publish(false, func(p *lease.Progress) { p.Confirm(last) })
+			f.lease.Publish(false, func(p *lease.Progress) { p.Confirm(last, time.Now()) })
 		}
 		return last
 	}

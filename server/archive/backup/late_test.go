@@ -50,7 +50,7 @@ func TestNoGroupIsLateAtAConfirmedPoint(t *testing.T) {
 	f.checkLate(Latest, 1, last)
 	f.lease.Publish(false, func(p *lease.Progress) {
 		p.Last = point
-		p.Confirm(point)
+		p.Confirm(point, time.Now())
 	})
 	f.checkLate(Latest, 0, 0)
 }

@@ -81,7 +81,7 @@ func TestEveryLostObjectIsNamed(t *testing.T) {
 func TestTheLossOfAllMetadataIsNoYoungBackup(t *testing.T) {
 	f := newFixture(t)
 	f.history(3, rand.New(rand.NewPCG(1, 1)))
-	f.lease.Publish(true, func(p *lease.Progress) { p.Confirm(1) })
+	f.lease.Publish(true, func(p *lease.Progress) { p.Confirm(1, time.Now()) })
 	for _, lost := range [][]string{f.objects(kindMetadata), f.backupObjects()} {
 		putBack := f.lose(lost...)
 		if _, err := (&Request{Source: f.opened, At: Latest}).Plan(t.Context()); !errors.Is(err, ErrIncomplete) {

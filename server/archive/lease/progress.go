@@ -51,8 +51,13 @@ func (p *Progress) Point() int64 {
 
 // Confirm makes a point the last one. It allocates a new slice. If there are too many spans, it
 // joins the two that are closest, but not the last.
-func (p *Progress) Confirm(point int64) {
-	// Later spans are those of a clock that was ahead.
+//
+// An earlier point takes nothing back: the later ones were reported, and a restore needs their spans once a lost
+// segment is put back. Only the spans of a clock that was ahead are dropped.
+func (p *Progress) Confirm(point int64, now time.Time) {
+	if point <= p.Point() && p.Point() <= now.UnixMilli() {
+		return
+	}
 	spans := slices.DeleteFunc(slices.Clone(p.Confirmed), func(s Span) bool { return s.From > point })
 	switch last := len(spans) - 1; {
 	case last >= 0 && point <= spans[last].To,

@@ -80,7 +80,7 @@ func TestAnIdleNodeMakesFewRequests(t *testing.T) {
 func TestAHeartbeatCarriesTheConfirmedPoint(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		n := w.running()
-		n.Publish(false, func(p *Progress) { p.Confirm(7) })
+		n.Publish(false, func(p *Progress) { p.Confirm(7, time.Now()) })
 		time.Sleep(heartbeatInterval)
 		n.end()
 		if w.must(n.start()); len(n.Progress().Confirmed) != 1 {
