@@ -24,6 +24,7 @@ func crowdBinding(queue string) *routing.Binding {
 
 func newCrowd(t testing.TB, queues int) crowd {
 	c := crowd{newWorld(t, 1)}
+	c.config.MaxReplicas = 0 // one broker has all partitions
 	var records []Record
 	for i := range queues {
 		name := fmt.Sprint("queue.", i)
