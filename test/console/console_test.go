@@ -90,7 +90,8 @@ func messages(w *browser) {
 	}
 	w.visit("/topics/orders?from=2001-02-03+04:05", "Later messages")
 
-	w.run(`{"value":"long ago","timestamp":1766397600000}`+"\n", "produce", "clicks", "--input", "json", "-q")
+	w.run(`{"value":"long ago","timestamp":1766397600000}`+"\n",
+		"produce", "clicks", "--input", "json", "--drop-expired", "-q")
 	w.visit("/topics/clicks", "2025-12-2")
 	const cut = `[...document.querySelectorAll("td.time")].some((td) => td.scrollWidth > td.clientWidth)`
 	if w.get(chromedp.Evaluate[bool](cut)) {

@@ -97,7 +97,8 @@ func where(w *browser) {
 
 // localTime moves the browser to another zone. The first page there loads itself again.
 func localTime(w *browser) {
-	w.run(`{"value":"at noon","timestamp":1766404800000}`+"\n", "produce", "clicks", "--input", "json", "-q")
+	w.run(`{"value":"at noon","timestamp":1766404800000}`+"\n",
+		"produce", "clicks", "--input", "json", "--drop-expired", "-q")
 	moveTo := func(zone string) {
 		w.Helper()
 		w.do(send(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: zone}),
